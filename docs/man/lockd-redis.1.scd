@@ -365,7 +365,8 @@ _code_
 	_OK_, or the code of the error; see *ERRORS*. Other codes that a script returns count as _ERR_.
 
 _limit_
-	_connections_, _script_cache_ or _slow_scripts_. Reaching one is also logged, at most every 10 seconds, with
+	_connections_, _buffered_kib_, _script_cache_ or _slow_scripts_. Reaching one is also logged, at most every
+	10 seconds, with
 	the affected user and the largest one. The other limits cause _REFUSED_ or _ERR_.
 
 # SIGNALS

@@ -4,7 +4,6 @@
 #include "gateways/base/log.h"
 #include "gateways/base/program.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>

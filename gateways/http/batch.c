@@ -90,15 +90,14 @@ static void end_lines(struct lines *lines, size_t n_taken) {
 /* Resumes each line for the same reasons as a request with its own connection. */
 static void resume_lines(struct batch *batch) {
 	struct request *request = batch->request;
-	struct line *next;
+	struct line *line, *following;
 	bool interrupted;
 
 	request->disconnected = request_is_disconnected(request);
 	interrupted = request->disconnected || request->web->stopping || request->user->removed;
-	for (struct line *line = TAILQ_FIRST(&batch->pending); line; line = next) {
+	TAILQ_FOREACH_SAFE (line, &batch->pending, next, following) {
 		const bool woken = line->request->woken && atomic_exchange(&line->request->woken, false);
 
-		next = TAILQ_NEXT(line, next);
 		if ((woken || (interrupted && line->request->route->class == ROUTE_LONG_POLL)) &&
 		    scheduler_run(&line->task, line->request)) {
 			TAILQ_REMOVE(&batch->pending, line, next);
@@ -108,12 +107,11 @@ static void resume_lines(struct batch *batch) {
 }
 
 /* libmicrohttpd calls this when it has written everything that the previous call returned. */
-static ssize_t write_some(void *user, uint64_t position, char *buffer, size_t max) {
+static ssize_t write_some(void *user, uint64_t, char *buffer, size_t max) {
 	struct batch *batch = user;
 	struct request *request = batch->request;
 	size_t n;
 
-	(void)position;
 	while (batch->n_taken == batch->output.n && !batch->output.failed) {
 		end_lines(&batch->unsent, batch->n_taken);
 		batch->n_taken = batch->output.n = 0;

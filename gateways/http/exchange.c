@@ -3,7 +3,6 @@
 #include "gateways/base/request_metrics.h"
 #include "gateways/http/base/asset.h"
 #include "gateways/http/base/limits.h"
-#include "gateways/http/base/usage.h"
 #include "gateways/http/cache/node_poller.h"
 #include "gateways/http/handlers/lease.h"
 #include "gateways/http/protocol/connections.h"
@@ -232,10 +231,9 @@ static enum MHD_Result begin(struct web *web, struct MHD_Connection *connection,
 }
 
 enum MHD_Result exchange_continue(void *user, struct MHD_Connection *connection, const char *path, const char *method,
-				  const char *version, const char *piece, size_t *n, void **state) {
+				  const char *, const char *piece, size_t *n, void **state) {
 	struct exchange *exchange = *state;
 
-	(void)version;
 	if (!exchange)
 		return begin(user, connection, path, method, state);
 	if (*n > 0) {

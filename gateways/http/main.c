@@ -78,8 +78,7 @@ static void handle_signals(struct web *web, const sigset_t *awaited) {
 static bool start_components(struct web *web) {
 	const bool has_tunnels = web_options_of(web->options)->tunnels;
 
-	web->tunnels = has_tunnels ? tunnels_start() : NULL;
-	return (web->tunnels || !has_tunnels) && http_sessions_start() && connections_start(has_tunnels) &&
+	return (!has_tunnels || tunnels_start()) && http_sessions_start() && connections_start(has_tunnels) &&
 	       scheduler_start() && suspensions_start() &&
 	       node_poller_start(users_ref_for_polling(web->users), has_tunnels);
 }
@@ -100,7 +99,7 @@ static int serve(struct web *web, const sigset_t *awaited) {
 		handle_signals(web, awaited);
 	server_stop();
 	page_server_stop(metrics);
-	tunnels_stop(web->tunnels);
+	tunnels_stop();
 	election_feeds_assert_empty();
 	http_sessions_stop();
 	node_poller_stop();

@@ -63,7 +63,7 @@ static bool admit(struct task *task) {
 	if (class == ROUTE_PRIORITY || class == ROUTE_PRIORITY_BLOCKING)
 		return true;
 	limit = &gateway_limits[waits ? USAGE_WAITERS : class == ROUTE_STREAM ? USAGE_STREAMS : USAGE_REQUESTS];
-	if (class == ROUTE_TUNNEL && request->web->tunnels)
+	if (class == ROUTE_TUNNEL && gateway_limits[USAGE_TUNNELS].max > 0)
 		limit = &gateway_limits[USAGE_TUNNELS];
 	if (waits ? waiters_add(request) : limit_take(limit, request->user))
 		task->counted = limit;

@@ -32,16 +32,14 @@ static void add_https(const struct credentials *https, struct MHD_OptionItem *it
 	*items++ = (struct MHD_OptionItem){MHD_OPTION_HTTPS_MEM_KEY, 0, https->key};
 	*items++ = (struct MHD_OptionItem){MHD_OPTION_HTTPS_PRIORITIES, 0, (void *)TLS_PRIORITIES};
 	if (https->ca)
-		*items++ = (struct MHD_OptionItem){MHD_OPTION_HTTPS_MEM_TRUST, 0, https->ca};
-	*items = (struct MHD_OptionItem){MHD_OPTION_END, 0, NULL};
+		*items = (struct MHD_OptionItem){MHD_OPTION_HTTPS_MEM_TRUST, 0, https->ca};
 }
 
 /* Decodes a path or a part of a query. %00 becomes a byte that no route or name can contain. Otherwise, old releases of
  * libmicrohttpd would truncate the path there, and new ones would answer with their own error page. */
-static size_t unescape(void *user, struct MHD_Connection *connection, char *text) {
+static size_t unescape(void *, struct MHD_Connection *, char *text) {
 	size_t n = MHD_http_unescape(text);
 
-	(void)user, (void)connection;
 	for (size_t i = 0; i < n; i++)
 		if (text[i] == '\0')
 			text[i] = '\xff';
@@ -51,7 +49,7 @@ static size_t unescape(void *user, struct MHD_Connection *connection, char *text
 static struct MHD_Daemon *start_daemon(int fd) {
 	const unsigned flags =
 		MHD_USE_EPOLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME | (server.first ? MHD_USE_TLS : 0);
-	struct MHD_OptionItem items[5] = {{MHD_OPTION_END, 0, NULL}};
+	struct MHD_OptionItem items[5] = {}; /* MHD_OPTION_END is 0 */
 
 	/* Connections inherit this option. Without it, the rest of a TLS handshake waits for the ACK of its first record. */
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));

@@ -55,11 +55,10 @@ void reachability_note(struct gateway *gateway, const struct user *user, enum lo
 }
 
 /* A user whose reads fail may lack a certificate or a permission, so the next probe tries another one. */
-static void on_probed(void *arg, enum lockd_status status, const struct lockd_view *view) {
+static void on_probed(void *arg, enum lockd_status status, const struct lockd_view *) {
 	struct gateway *gateway = arg;
 	struct user *user = gateway->probe.user;
 
-	(void)view;
 	if (!user)
 		return;
 	reachability_note(gateway, user, status);

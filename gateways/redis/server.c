@@ -38,8 +38,7 @@ struct server {
 
 /* ---- Users and certificates ------------------------------------------------------------------------------------- */
 
-static void dispatch(void *client, uint32_t events) {
-	(void)events;
+static void dispatch(void *client, uint32_t) {
 	(void)lockd_dispatch(client);
 }
 
@@ -84,10 +83,9 @@ static void reload(struct server *server) {
 
 /* ---- Events ----------------------------------------------------------------------------------------------------- */
 
-static void on_acceptable(void *arg, uint32_t events) {
+static void on_acceptable(void *arg, uint32_t) {
 	struct server *server = arg;
 
-	(void)events;
 	for (int i = 0; i < ACCEPTS_MAX && !server->stopping; i++) {
 		struct sockaddr_storage address;
 		socklen_t n = sizeof address;
@@ -107,11 +105,10 @@ static void on_acceptable(void *arg, uint32_t events) {
 }
 
 /* The locks are leases, so they outlast the gateway. */
-static void on_signal(void *arg, uint32_t events) {
+static void on_signal(void *arg, uint32_t) {
 	struct server *server = arg;
 	struct signalfd_siginfo signal;
 
-	(void)events;
 	if (read(server->signal_fd, &signal, sizeof signal) != sizeof signal || server->stopping)
 		return;
 	if (signal.ssi_signo == SIGHUP) {

@@ -3,8 +3,6 @@
 #ifndef GATEWAYS_HTTP_BASE_ASSET_H
 #define GATEWAYS_HTTP_BASE_ASSET_H
 
-#include <stddef.h>
-
 struct asset {
 	const char *path, *type;
 	const char *begin, *end;

@@ -1,29 +1,34 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Embeds each file between two symbols. Paths are relative to gateways/http/. */
-	.section .rodata
-
-	.macro embed name, file
-	.global \name\()_begin, \name\()_end
-\name\()_begin:
-	.incbin "\file"
-\name\()_end:
-	.byte 0
+/* Embeds the files, and defines their table of struct asset. File names are relative to gateways/http/. */
+	.macro asset path, type, file
+	.dc.a 1f, 2f, 3f, 4f
+	.pushsection .rodata
+1:	.asciz "\path"
+2:	.asciz "\type"
+3:	.incbin "\file"
+4:	.byte 0
+	.popsection
 	.endm
 
-	embed page_html, "page/index.html"
-	embed page_css, "page/page.css"
-	embed main_js, "page/main.js"
-	embed admin_js, "page/admin.js"
-	embed api_js, "page/api.js"
-	embed dom_js, "page/dom.js"
-	embed freshness_js, "page/freshness.js"
-	embed lock_js, "page/lock.js"
-	embed locks_js, "page/locks.js"
-	embed nodes_js, "page/nodes.js"
-	embed sessions_js, "page/sessions.js"
-	embed timeline_js, "page/timeline.js"
-	embed visitor_js, "page/user.js"
-	embed icon_svg, "page/icon.svg"
-	embed openapi_json, "openapi.json"
+	.section .data.rel.ro, "aw"
+	.balign 16
+	.global assets
+assets:
+	asset "/", "text/html; charset=utf-8", "page/index.html"
+	asset "/page.css", "text/css; charset=utf-8", "page/page.css"
+	asset "/main.js", "text/javascript; charset=utf-8", "page/main.js"
+	asset "/admin.js", "text/javascript; charset=utf-8", "page/admin.js"
+	asset "/api.js", "text/javascript; charset=utf-8", "page/api.js"
+	asset "/dom.js", "text/javascript; charset=utf-8", "page/dom.js"
+	asset "/freshness.js", "text/javascript; charset=utf-8", "page/freshness.js"
+	asset "/lock.js", "text/javascript; charset=utf-8", "page/lock.js"
+	asset "/locks.js", "text/javascript; charset=utf-8", "page/locks.js"
+	asset "/nodes.js", "text/javascript; charset=utf-8", "page/nodes.js"
+	asset "/sessions.js", "text/javascript; charset=utf-8", "page/sessions.js"
+	asset "/timeline.js", "text/javascript; charset=utf-8", "page/timeline.js"
+	asset "/user.js", "text/javascript; charset=utf-8", "page/user.js"
+	asset "/icon.svg", "image/svg+xml", "page/icon.svg"
+	asset "/v1/openapi.json", "application/json", "openapi.json"
+	.dc.a 0, 0, 0, 0
 
 	.section .note.GNU-stack, "", %progbits

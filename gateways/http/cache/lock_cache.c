@@ -301,14 +301,13 @@ static void refresh(struct entry *first) {
 /* Frees unused entries, and returns the entry to refresh next or NULL. */
 static struct entry *scan(void) {
 	const int64_t now_ms = clock_ms();
-	struct entry *first = NULL, *next;
+	struct entry *first = NULL, *entry, *following;
 
-	for (struct entry *entry = TAILQ_FIRST(&cache.entries); entry; entry = next) {
+	TAILQ_FOREACH_SAFE (entry, &cache.entries, next, following) {
 		const struct lock_viewer *owner = entry->owner;
 		const bool superseded =
 			owner && owner->kind == LOCK_VIEWER_SHARED && owner->confirmed_ms > entry->queried_ms;
 
-		next = TAILQ_NEXT(entry, next);
 		if (superseded || now_ms - entry->queried_ms > UNUSED_MS)
 			entry_free(entry);
 		else if (entry->reader && now_ms - entry->queried_ms <= IDLE_MS &&
@@ -346,10 +345,8 @@ void lock_cache_stop(void) {
 	(void)pthread_cond_broadcast(&cache.changed);
 	(void)pthread_mutex_unlock(&cache.mutex);
 	(void)pthread_join(cache.thread, NULL);
-	for (struct entry *entry = TAILQ_FIRST(&cache.entries), *next; entry; entry = next) {
-		next = TAILQ_NEXT(entry, next);
-		entry_free(entry);
-	}
+	while (!TAILQ_EMPTY(&cache.entries))
+		entry_free(TAILQ_FIRST(&cache.entries));
 }
 
 /* ---- Viewers ----------------------------------------------------------------------------------------------------- */

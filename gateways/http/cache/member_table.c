@@ -24,8 +24,7 @@ static struct row {
 _Atomic int64_t member_table_heard_ms;
 
 /* The lookup module keeps the result for lookup_last_good(). */
-static void on_resolved(void *row, const struct lookup_answer *answer) {
-	(void)answer;
+static void on_resolved(void *row, const struct lookup_answer *) {
 	((struct row *)row)->is_resolving = false;
 }
 

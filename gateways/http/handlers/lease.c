@@ -28,11 +28,7 @@ struct call {
 	uint64_t number; /* of an acquire, for lockd_lease_cancel() and lockd_lease_abandon() */
 };
 
-static void ignore_result(void *user, enum lockd_status status, const struct lockd_lease *lease) {
-	(void)user;
-	(void)status;
-	(void)lease;
-}
+static void ignore_result(void *, enum lockd_status, const struct lockd_lease *) {}
 
 /* Gives up a grant that the client was not told of. With a request ID, the client can still find the grant by repeating
  * the request, and may have done so already. If the cluster cannot be reached, the lease expires. */

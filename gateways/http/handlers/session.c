@@ -142,11 +142,7 @@ static void on_done(void *user, enum lockd_status status, struct lockd_hold *hel
 }
 
 /* Responses report recalls. Without a callback, the library would let the whole session expire after a revocation. */
-static void on_recall(void *user, struct lockd_hold *held, enum lockd_recall recall) {
-	(void)user;
-	(void)held;
-	(void)recall;
-}
+static void on_recall(void *, struct lockd_hold *, enum lockd_recall) {}
 
 static struct hold *find_hold(struct http_session *session, const char *key) {
 	struct hold *hold;
@@ -547,10 +543,9 @@ enum lockd_status http_session_close(struct http_session *session, int timeout_m
  * grant from a renewal, or from any read or event stream of any instance, so a grant that overtakes the cancellation is
  * kept as well. The acquires of a removed user end at once. */
 static void end_abandoned(struct http_session *session, int64_t now_ms) {
-	struct hold *hold = TAILQ_FIRST(&session->holds), *next;
+	struct hold *hold, *following;
 
-	for (; hold; hold = next) {
-		next = TAILQ_NEXT(hold, next);
+	TAILQ_FOREACH_SAFE (hold, &session->holds, next, following) {
 		if (!session->user->removed &&
 		    (!LIST_EMPTY(&hold->polls) || now_ms - hold->polled_ms <= session->ttl_ms))
 			continue;
@@ -563,10 +558,9 @@ static void end_abandoned(struct http_session *session, int64_t now_ms) {
 	}
 }
 
-static void on_delay_started(void *user, enum lockd_status status, const struct lockd_grant *grant) {
+static void on_delay_started(void *user, enum lockd_status status, const struct lockd_grant *) {
 	struct http_session *session = user;
 
-	(void)grant;
 	(void)pthread_mutex_lock(&sessions.mutex);
 	if (status == LOCKD_OK || status == LOCKD_NOT_HOLDER)
 		session->n_unconfirmed--;
@@ -598,14 +592,13 @@ static void log_expiry(const struct http_session *session, int64_t now_ms) {
 /* The cluster applies no lock-delay when a session is closed. Each hold that has one is therefore released first, with
  * a cooldown of the same length. The session is closed once the cluster has confirmed that, or the delays are over. */
 static void expire(struct http_session *session, int64_t now_ms) {
-	struct hold *hold = TAILQ_FIRST(&session->holds), *next;
+	struct hold *hold, *following;
 
 	log_expiry(session, now_ms);
 	HASH_DEL(sessions.table, session);
 	limit_release(&gateway_limits[USAGE_SESSIONS], session->user);
 	LIST_INSERT_HEAD(&sessions.expired, session, next_expired);
-	for (; hold; hold = next) {
-		next = TAILQ_NEXT(hold, next);
+	TAILQ_FOREACH_SAFE (hold, &session->holds, next, following) {
 		if (hold->state != HOLD_HELD || hold->delay_ms == 0) {
 			hold_drop(hold);
 			continue;
@@ -619,10 +612,9 @@ static void expire(struct http_session *session, int64_t now_ms) {
 
 /* Only this thread changes the list of expired sessions, so it can unlock the mutex while it iterates. */
 static void close_expired(int64_t now_ms) {
-	struct http_session *session = LIST_FIRST(&sessions.expired), *next;
+	struct http_session *session, *next;
 
-	for (; session; session = next) {
-		next = LIST_NEXT(session, next_expired);
+	LIST_FOREACH_SAFE(session, &sessions.expired, next_expired, next) {
 		if (session->n_unconfirmed > 0 && now_ms < session->delayed_ms)
 			continue;
 		LIST_REMOVE(session, next_expired);

@@ -204,11 +204,10 @@ struct release {
 	_Atomic enum lockd_status status; /* DEADLINE until there is a result */
 };
 
-static void on_released(void *user, enum lockd_status status, const struct lockd_grant *grant) {
+static void on_released(void *user, enum lockd_status status, const struct lockd_grant *) {
 	struct request *request = user;
 	struct release *release = request->state;
 
-	(void)grant;
 	release->status = status;
 	request_wake(request);
 	request_unref(request);

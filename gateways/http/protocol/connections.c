@@ -66,14 +66,12 @@ void connections_set_credentials(struct credentials *credentials) {
 }
 
 /* libmicrohttpd cannot change a daemon's certificate, but it reports a connection before its handshake. */
-static void use_credentials(struct connection *connection, struct MHD_Connection *handle,
-			    struct credentials *credentials) {
-	gnutls_session_t tls = MHD_get_connection_info(handle, MHD_CONNECTION_INFO_GNUTLS_SESSION)->tls_session;
-
-	connection->credentials = credentials;
-	credentials->refs++;
+static void use_credentials(struct connection *connection) {
+	connection->credentials = connections.credentials;
+	connection->credentials->refs++;
 	/* Replacing the credentials of a type allocates nothing, so it cannot fail. */
-	(void)gnutls_credentials_set(tls, GNUTLS_CRD_CERTIFICATE, credentials->parsed);
+	(void)gnutls_credentials_set(connection->transport.tls, GNUTLS_CRD_CERTIFICATE,
+				     connection->credentials->parsed);
 }
 
 static int socket_of(struct MHD_Connection *handle) {
@@ -123,7 +121,7 @@ void connections_notify(void *, struct MHD_Connection *handle, void **state, enu
 		if (connection)
 			tls_transport_attach(&connection->transport, handle);
 		if (connection && connections.credentials)
-			use_credentials(connection, handle, connections.credentials);
+			use_credentials(connection);
 	} else if (connection) {
 		set_idle(connection, NULL);
 		if (!connection->replaced)

@@ -3,8 +3,6 @@
 #include "common/system/clock.h"
 #include "common/text/plain.h"
 #include "gateways/base/refusal_log.h"
-#include "gateways/http/base/limits.h"
-#include "gateways/http/base/usage.h"
 #include "gateways/http/cache/node_poller.h"
 #include "gateways/http/protocol/client_address.h"
 
@@ -386,11 +384,10 @@ static json_t *typed(const struct field *field, const char *text) {
 	return json_string(text);
 }
 
-static enum MHD_Result take_argument(void *user, enum MHD_ValueKind kind, const char *name, const char *text) {
+static enum MHD_Result take_argument(void *user, enum MHD_ValueKind, const char *name, const char *text) {
 	struct request *request = user;
 	json_t *value;
 
-	(void)kind;
 	if (!text)
 		text = "";
 	value = typed(find_field(request->route, name), text);

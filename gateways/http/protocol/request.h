@@ -3,8 +3,8 @@
 #ifndef GATEWAYS_HTTP_PROTOCOL_REQUEST_H
 #define GATEWAYS_HTTP_PROTOCOL_REQUEST_H
 
-#include "gateways/base/limit.h"
 #include "gateways/http/base/limits.h"
+#include "gateways/http/base/usage.h"
 #include "gateways/http/protocol/route_schema.h"
 #include "gateways/http/protocol/suspension.h"
 #include "gateways/http/protocol/web.h"

@@ -40,13 +40,12 @@ static void resume(struct suspension *suspension, bool has_event) {
 void suspension_watch(struct suspension *suspension, struct MHD_Connection *connection) {
 	suspension->fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
 	suspension->events = EPOLLRDHUP;
-	suspension->watched = true;
 }
 
 bool suspension_is_disconnected(const struct suspension *suspension) {
 	struct pollfd socket = {.fd = suspension->fd, .events = POLLRDHUP};
 
-	return suspension->watched && poll(&socket, 1, 0) > 0;
+	return poll(&socket, 1, 0) > 0;
 }
 
 int64_t suspension_silent_ms(const struct suspension *suspension) {

@@ -17,8 +17,7 @@ struct suspension {
 	bool interruptible;
 	/* Unless NULL, a flag that interrupts just this suspension at the next scan. Constant while suspended. */
 	const atomic_bool *interrupt;
-	bool woken;   /* suspension_wake() was called while the connection was not suspended */
-	bool watched; /* by suspension_watch() */
+	bool woken; /* suspension_wake() was called while the connection was not suspended */
 	int fd;
 	uint32_t events; /* for epoll; the first one on `fd` ends a suspension, and resets them to 0 */
 };
@@ -36,7 +35,7 @@ bool suspension_begin(struct suspension *suspension, struct MHD_Connection *conn
 		      bool interruptible);
 /* Ends one later suspension when the client has closed the connection, which libmicrohttpd would not notice. */
 void suspension_watch(struct suspension *suspension, struct MHD_Connection *connection);
-/* Returns whether the connection is watched, and the client has closed it. */
+/* Returns whether the client has closed a watched connection. */
 bool suspension_is_disconnected(const struct suspension *suspension);
 /* Returns the time since the kernel last received data on a watched connection, or 0 if that is unknown. */
 int64_t suspension_silent_ms(const struct suspension *suspension);

@@ -59,19 +59,14 @@ static int await_input(gnutls_transport_ptr_t, unsigned) {
 	return 1;
 }
 
-gnutls_session_t tls_transport_detach(struct MHD_Connection *connection) {
+gnutls_session_t tls_transport_session(struct MHD_Connection *connection) {
 	const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
-	gnutls_session_t tls = info ? info->tls_session : NULL;
 
-	if (tls)
-		((struct tls_transport *)gnutls_transport_get_ptr(tls))->connection = NULL;
-	return tls;
+	return info ? info->tls_session : NULL;
 }
 
 void tls_transport_attach(struct tls_transport *transport, struct MHD_Connection *connection) {
-	/* Since libmicrohttpd 1.0, the next query overwrites the result, so each value is copied at once. */
-	const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
-	gnutls_session_t tls = info ? info->tls_session : NULL;
+	gnutls_session_t tls = tls_transport_session(connection);
 
 	if (!tls)
 		return;

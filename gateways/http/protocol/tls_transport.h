@@ -20,7 +20,7 @@ struct tls_transport {
 
 /* Does nothing for plain HTTP. Call it when the connection starts. `transport` must live until it is closed. */
 void tls_transport_attach(struct tls_transport *transport, struct MHD_Connection *connection);
-/* Returns the TLS session of a suspended connection for use on another thread, or NULL for plain HTTP. */
-gnutls_session_t tls_transport_detach(struct MHD_Connection *connection);
+/* Returns NULL for plain HTTP. Another thread may use the session while the connection is suspended. */
+gnutls_session_t tls_transport_session(struct MHD_Connection *connection);
 
 #endif

@@ -6,6 +6,7 @@
 #include "gateways/http/base/options.h"
 #include "gateways/http/protocol/client_address.h"
 #include "gateways/http/protocol/request.h"
+#include "gateways/http/protocol/tls_transport.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -45,12 +46,6 @@ void user_offer_page_token(struct web *web) {
 	}
 	(void)snprintf(web->page_token, sizeof web->page_token, "%016" PRIx64 "%016" PRIx64, random[0], random[1]);
 	gateway_log(LOG_LEVEL_INFO, "to read from this host, sign in with the bearer token %s", web->page_token);
-}
-
-static gnutls_session_t tls_session(struct MHD_Connection *connection) {
-	const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
-
-	return info ? info->tls_session : NULL;
 }
 
 /* `why` applies if the client has sent no credentials. A token without a known key gets this status too, because it makes
@@ -98,7 +93,7 @@ static struct user *identify(const struct request *request, struct sign_in *ret)
 	size_t n;
 
 	if (!given)
-		return users_find(request->web->users, NULL, tls_session(request->connection), ret);
+		return users_find(request->web->users, NULL, tls_transport_session(request->connection), ret);
 	n = strcspn(given, " \t");
 	/* libmicrohttpd keeps the spaces at the end of a header. */
 	trimmed = given[n] && !given[n + strspn(given + n, " \t")] ? strndup(given, n) : NULL;

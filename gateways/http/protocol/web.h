@@ -11,7 +11,6 @@
 struct web {
 	const struct options *options;
 	struct users *users;
-	struct tunnels *tunnels; /* NULL without --tunnels */
 	struct drain drain;
 	char page_token[33];  /* lets a local client read as the anonymous user; empty: none */
 	atomic_bool stopping; /* new requests are rejected, and event streams end */

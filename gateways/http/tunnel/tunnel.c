@@ -5,7 +5,6 @@
 #include "gateways/base/refusal_log.h"
 #include "gateways/base/request_metrics.h"
 #include "gateways/base/user_connection.h"
-#include "gateways/http/base/usage.h"
 #include "gateways/http/protocol/audit_log.h"
 #include "gateways/http/protocol/client_address.h"
 #include "gateways/http/protocol/tls_transport.h"
@@ -276,7 +275,7 @@ struct tunnel *tunnel_new(struct request *request, const char *token, const char
 	/* libmicrohttpd leaves this set after an earlier response, which would delay each reply by 200 ms. */
 	(void)setsockopt(tunnel->client.fd, IPPROTO_TCP, TCP_CORK, &(int){0}, sizeof(int));
 	tunnel->node.fd = -1;
-	tunnel->https = tls_transport_detach(request->connection);
+	tunnel->https = tls_transport_session(request->connection);
 	tunnel->heard_ms = tunnel->pinged_ms = tunnel->verified_ms = clock_ms();
 	return tunnel;
 }

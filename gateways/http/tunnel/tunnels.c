@@ -6,7 +6,6 @@
 #include "gateways/http/tunnel/tunnel.h"
 
 #include <assert.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
@@ -23,7 +22,6 @@ TAILQ_HEAD(tunnel_list, tunnel);
  * `epoll_fd` contains one epoll instance for each user, which contains the user's sockets. Epoll reports more events than
  * fit into one call in rotation, so the users get equal turns, and so do the sockets of each. */
 struct tunnels {
-	struct tunnels *next; /* NULL for the second thread */
 	pthread_t thread;
 	int epoll_fd, wake_fd;
 	atomic_bool stopping;
@@ -32,6 +30,9 @@ struct tunnels {
 	pthread_mutex_t mutex; /* protects `arrived` */
 	struct tunnel_list arrived;
 };
+
+static struct tunnels threads[2];
+static size_t n_started;
 
 /* ---- The threads ------------------------------------------------------------------------------------------------- */
 
@@ -43,7 +44,7 @@ static void pass_to(struct tunnels *tunnels, struct tunnel *tunnel) {
 }
 
 static bool is_leaving(const struct tunnels *tunnels, const struct tunnel *tunnel) {
-	return tunnel->end || (tunnels->next && tls_is_ready(tunnel->tls));
+	return tunnel->end || (tunnels == &threads[0] && tls_is_ready(tunnel->tls));
 }
 
 /* The tunnel leaves later, because its other socket may have an event in the same batch. */
@@ -56,7 +57,7 @@ static void check_leaving(struct tunnels *tunnels, struct tunnel *tunnel) {
 
 /* The user closes the instance. Returns -1 if it cannot be created. */
 static int epoll_of(const struct tunnels *tunnels, struct user *user) {
-	int *fd = &user->tunnel_fds[tunnels->next != NULL];
+	int *fd = &user->tunnel_fds[tunnels - threads];
 
 	if (*fd > 0)
 		return *fd;
@@ -93,7 +94,7 @@ static void release_leaving(struct tunnels *tunnels) {
 			tunnel_free(tunnel);
 		} else {
 			tunnel_detach(tunnel);
-			pass_to(tunnels->next, tunnel);
+			pass_to(&threads[1], tunnel);
 		}
 	}
 }
@@ -130,7 +131,7 @@ static void *run(void *user) {
 				take_arrived(tunnels);
 		now_ms = clock_ms();
 		/* While the first thread has a backlog, a late handshake says nothing about the node. */
-		if (now_ms >= tick_ms && (n == 0 || !tunnels->next)) {
+		if (now_ms >= tick_ms && (n == 0 || tunnels == &threads[1])) {
 			tick_ms = now_ms + TICK_MS;
 			TAILQ_FOREACH_SAFE (tunnel, &tunnels->open, link, next) {
 				tunnel_tick(tunnel, now_ms);
@@ -143,44 +144,30 @@ static void *run(void *user) {
 	return NULL;
 }
 
-/* Takes `next`, also if it fails. */
-static struct tunnels *start_thread(struct tunnels *next) {
-	const int epoll_fd = epoll_create1(EPOLL_CLOEXEC), wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	struct tunnels *tunnels = malloc(sizeof *tunnels);
+bool tunnels_start(void) {
+	for (; n_started < 2; n_started++) {
+		struct tunnels *tunnels = &threads[n_started];
 
-	if (tunnels) {
-		*tunnels = (struct tunnels){next, .epoll_fd = epoll_fd, .wake_fd = wake_fd,
+		*tunnels = (struct tunnels){.epoll_fd = epoll_create1(EPOLL_CLOEXEC),
+					    .wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
 					    .mutex = PTHREAD_MUTEX_INITIALIZER};
 		TAILQ_INIT(&tunnels->open);
 		TAILQ_INIT(&tunnels->leaving);
 		TAILQ_INIT(&tunnels->arrived);
+		if (epoll_ctl(tunnels->epoll_fd, EPOLL_CTL_ADD, tunnels->wake_fd,
+			      &(struct epoll_event){.events = EPOLLIN}) < 0 ||
+		    pthread_create(&tunnels->thread, NULL, run, tunnels) != 0)
+			return false;
 	}
-	if (tunnels && epoll_ctl(epoll_fd, EPOLL_CTL_ADD, wake_fd, &(struct epoll_event){.events = EPOLLIN}) == 0 &&
-	    pthread_create(&tunnels->thread, NULL, run, tunnels) == 0)
-		return tunnels;
-	(void)close(epoll_fd);
-	(void)close(wake_fd);
-	free(tunnels);
-	tunnels_stop(next);
-	return NULL;
+	return true;
 }
 
-struct tunnels *tunnels_start(void) {
-	struct tunnels *second = start_thread(NULL);
-
-	return second ? start_thread(second) : NULL;
-}
-
-void tunnels_stop(struct tunnels *tunnels) {
-	for (struct tunnels *next; tunnels; tunnels = next) {
+void tunnels_stop(void) {
+	for (struct tunnels *tunnels = threads; tunnels < threads + n_started; tunnels++) {
 		tunnels->stopping = true;
 		(void)eventfd_write(tunnels->wake_fd, 1);
 		(void)pthread_join(tunnels->thread, NULL);
 		assert(TAILQ_EMPTY(&tunnels->open) && TAILQ_EMPTY(&tunnels->arrived));
-		(void)close(tunnels->epoll_fd);
-		(void)close(tunnels->wake_fd);
-		next = tunnels->next;
-		free(tunnels);
 	}
 }
 
@@ -193,7 +180,7 @@ static const char *header(const struct request *request, const char *name) {
 }
 
 static const char *find_denial(const struct request *request) {
-	if (!request->web->tunnels)
+	if (n_started == 0)
 		return "tunnels are disabled; start lockd-web with --tunnels";
 	/* A browser sends a client certificate by itself, and cannot put a bearer token on a WebSocket. */
 	if (!request->user->name || !user_bearer_token(request))
@@ -226,7 +213,7 @@ void get_tunnel(struct request *request) {
 		 !(tunnel = tunnel_new(request, user_bearer_token(request), header(request, "Sec-WebSocket-Key"))))
 		request_fail(request, LOCKD_NO_MEMORY, NULL);
 	if (tunnel)
-		pass_to(request->web->tunnels, tunnel);
+		pass_to(&threads[0], tunnel);
 	else
 		request_wake(request);
 }

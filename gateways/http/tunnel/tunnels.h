@@ -4,12 +4,11 @@
 #define GATEWAYS_HTTP_TUNNEL_TUNNELS_H
 
 struct request;
-struct tunnels;
 
-/* Returns NULL if out of memory, file descriptors or threads. */
-struct tunnels *tunnels_start(void);
-/* Call it after the last request has ended. NULL is ignored. */
-void tunnels_stop(struct tunnels *tunnels);
+/* Returns false if out of file descriptors or threads. */
+bool tunnels_start(void);
+/* Call it after the last request has ended. Also valid if the start has failed or has not happened. */
+void tunnels_stop(void);
 
 void get_tunnel(struct request *request);
 

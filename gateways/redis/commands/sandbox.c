@@ -79,10 +79,9 @@ static bool is_out_of_time(struct sandbox *sandbox) {
 
 /* Runs before every instruction, because a single comparison of long strings can take milliseconds. pcall() can catch
  * the error, but the next instruction raises it again. */
-static void check_limits(lua_State *lua, lua_Debug *event) {
+static void check_limits(lua_State *lua, lua_Debug *) {
 	struct sandbox *sandbox = sandbox_of(lua);
 
-	(void)event;
 	if (!sandbox->refusal && ++sandbox->instructions > REDIS_SCRIPT_INSTRUCTIONS_MAX)
 		sandbox->refusal = "the script was stopped after 100000 instructions";
 	if (!sandbox->refusal && is_out_of_time(sandbox))
