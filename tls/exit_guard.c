@@ -9,6 +9,7 @@
 /* The lock prefers writers. Otherwise a steady stream of readers could block exit() and fork() forever. */
 static pthread_rwlock_t gate = RWLOCK_PREFERRING_WRITERS;
 static bool shut; /* protected by `gate` */
+static pthread_key_t user; /* has a value in each thread that has entered */
 
 #if OPENSSL_VERSION_MAJOR < 4
 static void shut_gate(void) {
@@ -30,14 +31,24 @@ static void in_child(void) {
 	gate = (pthread_rwlock_t)RWLOCK_PREFERRING_WRITERS;
 }
 
+void exit_guard_end_thread(void *) {
+	pthread_rwlock_rdlock(&gate);
+	if (!shut)
+		OPENSSL_thread_stop();
+	pthread_rwlock_unlock(&gate);
+}
+
 static void build(void) {
+	/* Destructors run in the order of their keys, so this one must be created before OpenSSL's. */
+	int r = pthread_key_create(&user, exit_guard_end_thread);
+
 #if OPENSSL_VERSION_MAJOR < 4
 	OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL);
 	shut = !OPENSSL_atexit(shut_gate);
 #else
 	shut = !OPENSSL_init_ssl(0, NULL);
 #endif
-	shut = shut || pthread_atfork(before_fork, after_fork, in_child) != 0;
+	shut = shut || r != 0 || pthread_atfork(before_fork, after_fork, in_child) != 0;
 }
 
 /* ERR_clear_error() resets every slot of the queue, even if the queue is empty. */
@@ -55,6 +66,7 @@ bool exit_guard_enter(void) {
 		pthread_rwlock_unlock(&gate);
 		return false;
 	}
+	(void)pthread_setspecific(user, &user); /* fails only if out of memory */
 	clear_errors();
 	return true;
 }

@@ -2,6 +2,7 @@
 /* liblockd-tls: the module tls/ behind the interface of client-lib/src/driver/tls_plugin.h. */
 #include "tls/tls.h"
 #include "client-lib/src/driver/tls_plugin.h"
+#include "tls/exit_guard.h"
 
 #include <stdlib.h>
 
@@ -34,18 +35,6 @@ static void *new_https_identity(const char *ca, const char *crl, char *why) {
 		       : NULL;
 }
 
-static void free_identity(void *identity) {
-	tls_identity_free(identity);
-}
-
-static void *dial(void *identity, const char *address) {
-	return tls_dial(identity, address);
-}
-
-static void free_tls(void *tls) {
-	tls_free(tls);
-}
-
 static int receive(void *tls, const void *bytes, size_t n, struct lockd__plugin_buffer *plain) {
 	struct buffer buffer = {.bytes = plain->bytes, .n = plain->n, .max = plain->max};
 	int r = tls_receive(tls, bytes, n, &buffer);
@@ -60,18 +49,6 @@ static int send_plain(void *tls, const void *plain, size_t n, struct lockd__plug
 
 	*out = (struct lockd__plugin_buffer){.bytes = buffer.bytes, .n = buffer.n, .max = buffer.max};
 	return r;
-}
-
-static size_t owed_bytes(const void *tls) {
-	return tls_owed_bytes(tls);
-}
-
-static bool is_ready(const void *tls) {
-	return tls_is_ready(tls);
-}
-
-static const char *reason(const void *tls) {
-	return tls_reason(tls);
 }
 
 /* The library has one kind for both rejections. */
@@ -92,17 +69,18 @@ __attribute__((visibility("default"))) const struct lockd__plugin lockd_tls_plug
 	.size = sizeof(struct lockd__plugin),
 	.free_buffer = free_buffer,
 	.new_identity = new_identity,
-	.free_identity = free_identity,
-	.dial = dial,
-	.free = free_tls,
+	.free_identity = tls_identity_free,
+	.dial = tls_dial,
+	.free = tls_free,
 	.receive = receive,
 	.send = send_plain,
-	.owed_bytes = owed_bytes,
-	.is_ready = is_ready,
-	.reason = reason,
+	.owed_bytes = tls_owed_bytes,
+	.is_ready = tls_is_ready,
+	.reason = tls_reason,
 	.new_identity_with_crl = new_identity_with_crl,
 	.find_distrust = find_distrust,
 	.get_failure = get_failure,
 	.new_https_identity = new_https_identity,
 	.renewed = renewed,
+	.end_thread = exit_guard_end_thread,
 };

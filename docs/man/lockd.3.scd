@@ -393,6 +393,10 @@ After *fork*(2) or *daemon*(3), the parent keeps its sessions and locks. In the 
 *FORKED*, a hold's signal is *LOCKD_SIGNAL_LOST*, and closing has no effect. The child can open its own client. All
 descriptors of the library are closed on *execve*(2).
 
+With TLS, *fork*(2) waits until the library is outside OpenSSL, so that the child inherits none of its locks. OpenSSL
+also takes a lock when a thread that has used it ends. If the program initialises the system's shared OpenSSL before
+liblockd does, it must not fork while one of its own threads that has called the library is ending.
+
 # EXIT
 
 A process may exit at any time, even while other threads are inside the library. Nothing is released automatically, so

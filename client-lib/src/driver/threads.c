@@ -322,6 +322,14 @@ static void wake_cancelled(struct lockd_client *client) {
 
 /* ---- Threads ---------------------------------------------------------------------------------------------------- */
 
+static void end_thread(struct lockd_client *client) {
+	const struct lockd__plugin *plugin = client->driver->credentials.plugin;
+
+	lockd__driver_unlock(client);
+	if (plugin)
+		plugin->end_thread(NULL);
+}
+
 static void *run_callbacks(void *arg) {
 	struct lockd_client *client = arg;
 	struct lockd__driver *driver = client->driver;
@@ -342,7 +350,7 @@ static void *run_callbacks(void *arg) {
 			wait_for(client, &driver->callbacks, LOCKD__NEVER, NULL, !driver->callback_thread_reads);
 		}
 	}
-	lockd__driver_unlock(client);
+	end_thread(client);
 	return NULL;
 }
 
@@ -383,7 +391,7 @@ static void *run_io(void *arg) {
 				lockd__sockets_write(client);
 		}
 	}
-	lockd__driver_unlock(client);
+	end_thread(client);
 	return NULL;
 }
 

@@ -29,16 +29,16 @@ struct lockd__plugin {
 
 	/* Only the library of 0.9.0 calls this. */
 	void *(*new_identity)(const char *ca, const char *certificate, const char *key, char *why);
-	void (*free_identity)(void *identity);
+	void (*free_identity)(struct tls_identity *identity);
 
 	/* Returns NULL if out of memory or if the process is exiting. */
-	void *(*dial)(void *identity, const char *address);
-	void (*free)(void *tls);
+	struct tls *(*dial)(struct tls_identity *identity, const char *address);
+	void (*free)(struct tls *tls);
 	int (*receive)(void *tls, const void *bytes, size_t n, struct lockd__plugin_buffer *plain);
 	int (*send)(void *tls, const void *plain, size_t n, struct lockd__plugin_buffer *out);
-	size_t (*owed_bytes)(const void *tls);
-	bool (*is_ready)(const void *tls);
-	const char *(*reason)(const void *tls);
+	size_t (*owed_bytes)(const struct tls *tls);
+	bool (*is_ready)(const struct tls *tls);
+	const char *(*reason)(const struct tls *tls);
 
 	/* `crl` may be NULL. On failure, returns NULL and writes the reason to `why` (LOCKD__PLUGIN_WHY_BYTES_MAX bytes). */
 	void *(*new_identity_with_crl)(const char *ca, const char *certificate, const char *key, const char *crl,
@@ -49,6 +49,8 @@ struct lockd__plugin {
 	/* The same for a gateway. Both files may be NULL. */
 	void *(*new_https_identity)(const char *ca, const char *crl, char *why);
 	const char *renewed; /* the pointer that find_distrust() returns if only the own certificate has changed */
+
+	void (*end_thread)(void *unused); /* see tls/exit_guard.h */
 };
 
 /* Loads the plug-in, which is never unloaded. On failure, returns NULL and writes the reason to `why`

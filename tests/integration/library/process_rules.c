@@ -5,7 +5,8 @@
  *   process_rules exit NAME [openssl]  acquires NAME and closes its session in an exit handler. With "openssl", the
  *                                      program initialises OpenSSL first.
  *   process_rules nowait NAME [openssl]
- *                                      releases NAME without waiting, and exits with an open client */
+ *                                      releases NAME without waiting, and exits with an open client
+ *   process_rules fork NAME [openssl]  forks while the threads of a client with TLS are ending */
 #include "tests/integration/library/lock_probe.h"
 
 #include <dlfcn.h>
@@ -26,6 +27,13 @@ enum { RACES = 300 };
 enum { CANCELS_WAITS = 0 };
 #else
 enum { CANCELS_WAITS = 1 };
+#endif
+
+/* The sanitizers do not support fork() while other threads allocate memory. */
+#if defined __SANITIZE_ADDRESS__ || defined __SANITIZE_THREAD__
+enum { FORKS_WITH_THREADS = 0 };
+#else
+enum { FORKS_WITH_THREADS = 1 };
 #endif
 
 static struct lockd_client *client;
@@ -308,9 +316,69 @@ static void release_in_a_loop(const char *lock) {
 	}
 }
 
+static atomic_bool closing, closed;
+
+/* OpenSSL holds a global lock while it frees the state of a thread. */
+static void free_slowly(void *memory, const char *, int) {
+	if (closing)
+		usleep(1000);
+	free(memory);
+}
+
+static void *use_and_close(void *lock) {
+	OK(lockd_open(NULL, &client));
+	session = open_session(client);
+	(void)acquire(session, lock, 0);
+	closing = true;
+	close_all();
+	return NULL;
+}
+
+static void *fork_until_closed(void *library) {
+	void (*take_global_lock)(void) = (void (*)(void))dlsym(library, "OPENSSL_thread_stop");
+	int status;
+
+	while (!closing)
+		usleep(1000);
+	while (!closed) {
+		if (fork() == 0) {
+			alarm(20);
+			take_global_lock();
+			_exit(0);
+		}
+		CHECK(wait(&status) > 0 && status == 0);
+	}
+	return NULL;
+}
+
+/* The library also protects the end of a program's thread, unless the program has initialised OpenSSL. */
+static void test_fork_while_threads_end(char *lock, bool initialises_openssl) {
+	void *library = dlopen("libssl.so.3", RTLD_NOW);
+	int (*set_allocator)(void *, void *, void (*)(void *, const char *, int)) =
+		library ? (typeof(set_allocator))dlsym(library, "CRYPTO_set_mem_functions") : NULL;
+	pthread_t forker;
+
+	CHECK(set_allocator && set_allocator(NULL, NULL, free_slowly) == 1);
+	forker = start(fork_until_closed, library);
+	if (initialises_openssl) {
+		initialise_openssl();
+		(void)use_and_close(lock);
+	} else {
+		CHECK(pthread_join(start(use_and_close, lock), NULL) == 0);
+	}
+	closed = true;
+	CHECK(pthread_join(forker, NULL) == 0);
+	closing = false;
+}
+
 int main(int argc, char **argv) {
 	bool nowait = argc > 2 && strcmp(argv[1], "nowait") == 0;
 
+	if (argc > 2 && strcmp(argv[1], "fork") == 0) {
+		if (FORKS_WITH_THREADS)
+			test_fork_while_threads_end(argv[2], argc > 3);
+		return 0;
+	}
 	if (argc > 3)
 		initialise_openssl();
 	CHECK(nowait || atexit(close_all) == 0);

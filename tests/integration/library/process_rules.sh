@@ -25,4 +25,7 @@ run_all() {
 run_all
 require_tls
 run_all
+for openssl in '' openssl; do
+	expect_exit 0 timeout 80 "$bin/tests/integration/process_rules" fork job $openssl
+done
 echo ok

@@ -38,7 +38,7 @@ static void *load_or_fail(const char *ca, const char *certificate, const char *k
 	return NULL;
 }
 
-static void *dial_or_fail(void *identity, const char *address) {
+static struct tls *dial_or_fail(struct tls_identity *identity, const char *address) {
 	return shortage == DIAL ? NULL : real_plugin->dial(identity, address);
 }
 
