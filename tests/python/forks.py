@@ -131,3 +131,23 @@ class ReconnectionTests:
             with lockd.Client() as client:
                 in_child(lambda: use(client))
         """)
+
+    def test_fork_waits_for_a_thread_that_is_ending(self) -> None:
+        """OpenSSL holds a global lock in its thread destructor. Here, two destructors of libc take its place."""
+        self.run_forking("""
+            import ctypes
+            lockd.core.green_threads._TURN_SECONDS = 600
+            libc, ending, threads = ctypes.CDLL(None), (ctypes.c_long * 8)(), []
+            def add_destructors():
+                threads.append(threading.get_native_id())
+                for destructor, argument in (libc.sem_post, ending), (libc.usleep, ctypes.c_void_p(300_000)):
+                    assert libc.pthread_key_create(ctypes.byref(key := ctypes.c_uint()), destructor) == 0
+                    libc.pthread_setspecific(key, argument)
+            libc.sem_init(ending, 0, 0)
+            with lockd.Client() as client:
+                client._engine.post(add_destructors)
+            libc.sem_wait(ending)
+            if os.fork() == 0:
+                os._exit(0)
+            assert not os.path.exists(f"/proc/self/task/{threads[0]}") and os.wait()[1] == 0
+        """)

@@ -106,6 +106,57 @@ class Fork(ReconnectionTests, GatewayTest):
                 in_child(lambda: use(client))
         """)
 
+    def test_fork_waits_for_each_use_of_openssl(self):
+        self.run_forking("""
+            import ssl, time
+            lockd.core.green_threads._TURN_SECONDS = 600
+            def slow(call):
+                def wrapper(*arguments, **options):
+                    inside.append(call.__name__)
+                    seen.add(call.__name__)
+                    time.sleep(0.02)
+                    inside.pop()
+                    return call(*arguments, **options)
+                return wrapper
+            def work():
+                with lockd.Client() as client:
+                    client.holder(name)
+            inside, seen = [], set()
+            ssl.create_default_context = slow(ssl.create_default_context)
+            for method in "do_handshake", "read", "write":
+                setattr(ssl.SSLObject, method, slow(getattr(ssl.SSLObject, method)))
+            (thread := threading.Thread(target=work)).start()
+            while thread.is_alive():
+                in_child(lambda: os._exit(len(inside)))
+            assert len(seen) == 4, seen
+        """)
+
+    def test_fork_does_not_wait_for_the_network(self):
+        self.run_forking("""
+            import socket
+            lockd.core.green_threads._TURN_SECONDS = 600
+            with socket.create_server(("127.0.0.1", 0)) as server:
+                with lockd.Client(f"https://127.0.0.1:{server.getsockname()[1]}") as client:
+                    thread = threading.Thread(target=raises, args=[lockd.Closed, client.lock, name])
+                    thread.start()
+                    with server.accept()[0] as connection:
+                        assert connection.recv(1 << 16)
+                        in_child(lambda: os._exit(0))
+                        raises(BlockingIOError, connection.recv, 1, socket.MSG_DONTWAIT)  # the handshake continues
+            thread.join()
+        """)
+
+    def test_fork_handler_of_the_program_can_use_the_client(self):
+        self.run_program("""
+            import os
+            os.register_at_fork(before=lambda: client.holder(name))  # runs after the package's handler
+            import lockd
+            with lockd.Client() as client:
+                if os.fork() == 0:
+                    os._exit(0)
+                assert os.wait()[1] == 0
+        """)
+
     def test_child_does_not_affect_its_parent(self):
         self.run_program("""
             import gc, lockd, os, sys, unittest

@@ -7,6 +7,7 @@ import collections
 import contextlib
 import functools
 import importlib
+import itertools
 import os
 import signal
 import sys
@@ -15,6 +16,7 @@ from collections.abc import Callable
 from typing import Any
 
 from lockd.core.callbacks import Job
+from lockd.core.clock import now
 
 # Monkey patching replaces queue.SimpleQueue with a class that is neither reentrant nor safe for native threads.
 _queue = importlib.import_module("_queue")
@@ -47,6 +49,8 @@ get_native_id: Callable[[], int] = _unpatched("get_native_id")
 _ALL_SIGNALS = signal.valid_signals()
 # This function omits the slow conversion to enums. Windows has no signal masks.
 _set_signal_mask = getattr(importlib.import_module("_signal"), "pthread_sigmask", None)
+_turns: dict[int, tuple[bool, float]] = {}  # is_fork and the deadline, by thread and in the order of arrival
+_TURN_SECONDS = 1.0  # a finalizer or a signal handler can run during a turn, and wait for the other side
 
 
 def start_thread(run: Job) -> None:
@@ -57,8 +61,32 @@ def start_thread(run: Job) -> None:
         if _set_signal_mask:
             _set_signal_mask(signal.SIG_BLOCK, _ALL_SIGNALS)
         run()
+        for thread in itertools.filterfalse(_is_running, list(_turns)):
+            _turns.pop(thread, None)
+        begin_turn()  # OpenSSL takes a global lock in its thread destructor, which runs after all Python code
 
     _start_new_thread(main, ())
+
+
+def begin_turn(is_fork: bool = False) -> None:
+    """Forks and users of OpenSSL take turns, so that no child inherits a lock that is held. This needs /proc."""
+    end_turn()
+    _turns[get_native_id()] = own = is_fork, now() + _TURN_SECONDS
+    for thread, turn in itertools.takewhile(lambda item: item[1] is not own, _turns.copy().items()):
+        while turn[0] != is_fork and _turns.get(thread) is turn and now() < turn[1] and _is_running(thread):
+            native_sleep(0.001)
+
+
+def end_turn() -> None:
+    _turns.pop(get_native_id(), None)
+
+
+def _is_running(thread: int) -> bool:
+    return os.path.exists(f"/proc/self/task/{thread}")
+
+
+if sys.platform != "win32":
+    os.register_at_fork(before=lambda: begin_turn(is_fork=True), after_in_parent=end_turn, after_in_child=_turns.clear)
 
 
 class Scheduler:

@@ -17,6 +17,7 @@ from typing import NoReturn
 
 from lockd.backend import FilePath
 from lockd.core.clock import now
+from lockd.core.green_threads import begin_turn, end_turn
 
 _BYTES_MAX = 4 << 20
 _REPORT_SECONDS = 1.5  # a certificate and its key are often replaced one after the other
@@ -55,7 +56,8 @@ class Source:
         try:
             texts = self._read_texts()
             if texts != self.texts:
-                self._check(*texts)
+                with _delaying_forks():
+                    self._check(*texts)
                 self.texts = texts
         except (OSError, ValueError) as error:
             settings = " and ".join(f"{setting}={path}" for setting, path in self._paths.items())
@@ -82,6 +84,16 @@ def pair_source(paths: dict[str, FilePath]) -> Source:
                   "name a certificate and its unencrypted key in PEM format", paths)
 
 
+@contextlib.contextmanager
+def _delaying_forks() -> Iterator[None]:
+    try:
+        begin_turn()
+        yield
+    finally:
+        end_turn()
+
+
+@_delaying_forks()
 def new_context(ca: tuple[str, ...], pair: tuple[str, ...]) -> ssl.SSLContext:
     """The arguments are the texts of two sources."""
     context = _trust(*ca) if ca else ssl.create_default_context()

@@ -17,7 +17,7 @@ from lockd.core.asyncio_engine import check_detached
 from lockd.core.callbacks import Job
 from lockd.core.clock import now
 from lockd.core.engine import CHECK_SECONDS, Engine, Operation, Part, open_engines
-from lockd.core.green_threads import SimpleQueue, start_thread
+from lockd.core.green_threads import SimpleQueue, begin_turn, end_turn, start_thread
 from lockd.errors import Closed, Deadline, Error, NoMemory
 from lockd.web.failure import Failure
 from lockd.web.gateways import Gateways
@@ -36,6 +36,17 @@ _LOG_INTERVAL = 10.0
 
 
 class Loop(SystemLoop):
+    def __init__(self) -> None:
+        def select(timeout: float | None) -> object:
+            end_turn()  # any callback can use OpenSSL, so a fork must happen in this wait
+            events = wait(timeout)
+            begin_turn()
+            return events
+
+        super().__init__()
+        selector = vars(self)["_selector"]
+        wait, selector.select = selector.select, select
+
     def time(self) -> float:
         return now()
 
