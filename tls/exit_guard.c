@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "exit_guard.h"
 #include "rwlock.h"
+#include "tls.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -8,7 +9,7 @@
 
 /* The lock prefers writers. Otherwise a steady stream of readers could block exit() and fork() forever. */
 static pthread_rwlock_t gate = RWLOCK_PREFERRING_WRITERS;
-static bool shut; /* protected by `gate` */
+static bool shut;          /* protected by `gate` */
 static pthread_key_t user; /* has a value in each thread that has entered */
 
 #if OPENSSL_VERSION_MAJOR < 4
@@ -31,7 +32,7 @@ static void in_child(void) {
 	gate = (pthread_rwlock_t)RWLOCK_PREFERRING_WRITERS;
 }
 
-void exit_guard_end_thread(void *) {
+void tls_end_thread(void *) {
 	pthread_rwlock_rdlock(&gate);
 	if (!shut)
 		OPENSSL_thread_stop();
@@ -40,7 +41,7 @@ void exit_guard_end_thread(void *) {
 
 static void build(void) {
 	/* Destructors run in the order of their keys, so this one must be created before OpenSSL's. */
-	int r = pthread_key_create(&user, exit_guard_end_thread);
+	int r = pthread_key_create(&user, tls_end_thread);
 
 #if OPENSSL_VERSION_MAJOR < 4
 	OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL);

@@ -18,8 +18,4 @@
 bool exit_guard_enter(void);
 void exit_guard_leave(void);
 
-/* Frees OpenSSL's state for the calling thread. OpenSSL's own thread destructor would take a global lock outside the
- * guard. If the guard was the first to initialise OpenSSL, this runs by itself when a thread ends. */
-void exit_guard_end_thread(void *unused);
-
 #endif

@@ -192,6 +192,10 @@ struct tls *tls_accept(struct tls_identity *identity, enum tls_callers callers);
 struct tls *tls_dial(struct tls_identity *identity, const char *address);
 void tls_free(struct tls *tls);
 
+/* Frees OpenSSL's state for the calling thread. OpenSSL's own thread destructor takes a global lock, for which fork()
+ * does not wait. If this module was the first to initialise OpenSSL, this runs by itself when a thread ends. */
+void tls_end_thread(void *unused);
+
 /* Consumes all `n` received bytes and appends their plaintext to `plain`. Returns 0, or -1 if the connection has ended.
  * In that case tls_reason() returns the cause, and tls_send() still returns the final alert for the peer. The dialling
  * end becomes ready before the peer has verified its certificate, so a rejection arrives later, instead of the first

@@ -2,7 +2,6 @@
 /* liblockd-tls: the module tls/ behind the interface of client-lib/src/driver/tls_plugin.h. */
 #include "tls/tls.h"
 #include "client-lib/src/driver/tls_plugin.h"
-#include "tls/exit_guard.h"
 
 #include <stdlib.h>
 
@@ -82,5 +81,5 @@ __attribute__((visibility("default"))) const struct lockd__plugin lockd_tls_plug
 	.get_failure = get_failure,
 	.new_https_identity = new_https_identity,
 	.renewed = renewed,
-	.end_thread = exit_guard_end_thread,
+	.end_thread = tls_end_thread,
 };

@@ -50,7 +50,7 @@ struct lockd__plugin {
 	void *(*new_https_identity)(const char *ca, const char *crl, char *why);
 	const char *renewed; /* the pointer that find_distrust() returns if only the own certificate has changed */
 
-	void (*end_thread)(void *unused); /* see tls/exit_guard.h */
+	void (*end_thread)(void *unused);
 };
 
 /* Loads the plug-in, which is never unloaded. On failure, returns NULL and writes the reason to `why`
