@@ -61,8 +61,9 @@ def start_thread(run: Job) -> None:
         if _set_signal_mask:
             _set_signal_mask(signal.SIG_BLOCK, _ALL_SIGNALS)
         run()
-        for thread in itertools.filterfalse(_is_running, list(_turns)):
-            _turns.pop(thread, None)
+        if len(_turns) > 16:  # the check releases the GIL, which would delay the end of each thread
+            for thread in itertools.filterfalse(_is_running, list(_turns)):
+                _turns.pop(thread, None)
         begin_turn()  # OpenSSL takes a global lock in its thread destructor, which runs after all Python code
 
     _start_new_thread(main, ())
