@@ -154,10 +154,12 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 	if poll > shortPoll && !permit.await(ctx, 0) {
 		poll = shortPoll
 	}
-	leaveAdmission := func() {}
+	leaveAdmission, leaveStart := func() {}, func(time.Duration) {}
 	// A long poll would keep its place in the admission for as long as it waits.
 	if poll <= shortPoll {
+		leaveStart = w.client.start.enter(ctx)
 		if leaveAdmission = w.client.admission.enter(ctx); leaveAdmission == nil {
+			leaveStart(never)
 			return response{}, because(ErrUnavailable, errNotAdmitted)
 		}
 	}
@@ -171,12 +173,17 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 		poll = w.limitPoll(poll)
 		next, pause := request{path: pathAcquire, fields: o.fields(w.name, w.id),
 			wait: poll, hedgeDelay: hedgeDelay, maxBackoff: maxBackoff, isFinal: w.isFinal, single: needsConnection,
-			isNew: !w.mayBeQueued && !w.continues, isLongRunning: w.isCampaign, lacksPermit: lacksPermit}, minBackoff
+			isNew: !w.mayBeQueued && !w.continues, isLongRunning: w.isCampaign, lacksPermit: lacksPermit,
+			onRefusal: leaveStart}, minBackoff
 		r, err := w.client.call(ctx, next)
 		if err == errNoPlace {
 			next.lacksPermit, pause, w.mayArrive = true, shortPollInterval, w.mayArrive || r.repeated
 			r, err = w.client.call(ctx, next)
 		}
+		if err == nil {
+			leaveStart(now() - r.sent)
+		}
+		leaveStart(never)
 		leaveAdmission()
 		leaveAdmission, needsConnection = func() {}, r.leftNoConnection
 		w.mayArrive = w.mayArrive || r.repeated

@@ -38,8 +38,8 @@ func (a *attempt) startSingle(w *window) {
 func (a *attempt) sendSingle(leaveWindow func()) {
 	ctx, cancel := context.WithTimeout(a.ctx, a.request.wait+attemptTimeout)
 	defer cancel()
-	if a.request.persistent {
-		leaveWindow = a.leaveWithCall(leaveWindow)
+	if a.request.outlastsCall() {
+		leaveWindow = a.leaveWithCall(leaveWindow, cancel)
 	}
 	var result response
 	body, err := a.client.open(ctx, a.route, a.request)
@@ -54,14 +54,17 @@ func (a *attempt) sendSingle(leaveWindow func()) {
 	a.end(result, err)
 }
 
-// leaveWithCall makes a renewal leave its window as soon as another copy has been answered. The copies that a load
-// balancer has sent to a hung gateway would otherwise delay all other renewals.
-func (a *attempt) leaveWithCall(leaveWindow func()) func() {
+// leaveWithCall makes a request leave its window as soon as another copy has been answered. The copies that a load
+// balancer has sent to a hung gateway would otherwise delay all others. A copy that has no connection yet is dropped.
+func (a *attempt) leaveWithCall(leaveWindow, cancel func()) func() {
 	ended := make(chan struct{})
 	go func() {
 		select {
 		case <-ended:
 		case <-a.callEnded:
+			if a.waitedUntil.Load() == int64(never) {
+				cancel()
+			}
 		}
 		leaveWindow()
 	}()

@@ -71,6 +71,8 @@ type Client struct {
 	transport                    http.RoundTripper
 	acquires, renewals, releases *window
 	admission                    admission
+	start                        gradualStart
+	isLent                       atomic.Bool // an acquire uses the connections of holders
 	recentWaits                  recentWaits
 	scheduler                    scheduler
 	singlyUntil                  atomic.Int64 // no list of renewals is sent until then

@@ -4,6 +4,7 @@ package lockd
 
 import (
 	"context"
+	"hash/maphash"
 	"time"
 )
 
@@ -41,4 +42,9 @@ func longer(a, b time.Duration) time.Duration {
 		return a
 	}
 	return b
+}
+
+// randomBelow avoids math/rand, which gives every process the same sequence before Go 1.20.
+func randomBelow(limit time.Duration) time.Duration {
+	return time.Duration(new(maphash.Hash).Sum64() % uint64(limit))
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"math/rand"
 	"net/http"
 	"time"
 )
@@ -18,6 +17,7 @@ const (
 	cleanUpHedgeDelay = 300 * time.Millisecond
 	minBackoff        = 50 * time.Millisecond
 	maxBackoff        = time.Second
+	busyFactor        = 3
 	never             = time.Duration(math.MaxInt64)
 )
 
@@ -32,9 +32,16 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 	ofAttempts := ctx
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	// A renewal that is overtaken continues, because cancelling it would close a connection that the next one needs.
-	if !r.persistent {
+	if r.isShortPoll() {
+		ofAttempts = c.background
+	} else if !r.outlastsCall() {
 		ofAttempts = ctx
+	}
+	// A lock is granted on a connection that can renew it, and a renewal waits behind one short poll at most.
+	poolPath := r.path
+	if r.path == pathAcquire && (r.isShortPoll() || c.scheduler.isEmpty()) && !c.isLent.Swap(true) {
+		poolPath = pathRenew
+		defer c.isLent.Store(false)
 	}
 
 	results := make(chan *attempt, 1)
@@ -68,13 +75,17 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 			t = c.gateways.after(latest.target)
 		}
 		// A second copy would wait behind the first.
-		if a := latestAt[t]; a != nil && !hasSlot && a.awaitsPlace() && !r.endsWithin(2) {
+		if a := latestAt[t]; a != nil && !hasSlot && a.awaitsPlace() {
 			attempts, undelivered, latest, latestFailed = attempts+1, undelivered+1, a, true
 			restartTimer(r.hedgeDelay)
 			return
 		}
-		a := &attempt{client: c, ctx: ofAttempts, request: r, route: t.route(r.path), sent: now(), results: results}
-		a.callEnded, a.isUrgent, a.isLongPoll = ctx.Done(), r.endsWithin(2), r.wait > shortPoll && !r.lacksPermit
+		a := &attempt{client: c, ctx: ofAttempts, request: r, route: t.route(poolPath), sent: now(), results: results}
+		a.callEnded, a.isLongPoll = ctx.Done(), r.wait > shortPoll && !r.lacksPermit
+		targets := len(c.gateways.targets())
+		if a.hasAlternative = targets > 1; r.endsWithin(2) {
+			a.urgentStay = r.hedgeDelay / 4 * time.Duration(targets)
+		}
 		isGathered := r.lacksPermit && r.wait > shortPoll && c.batcherFor(a.target).gather(a)
 		if r.lacksPermit && !isGathered {
 			r.wait = shorter(r.wait, shortPoll)
@@ -87,10 +98,10 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 			window = c.windowFor(r)
 		}
 		// A load balancer can repeat a single request on another gateway, but not a line of a batch.
-		prefersSingle := latest != nil && latest.wasAcknowledged() && attempts >= len(c.gateways.targets())
+		prefersSingle := latest != nil && latest.wasAcknowledged() && attempts >= targets
 		switch {
 		case isGathered:
-		case !hasSlot && c.awaitsConnection(a, attempts): // it is not sent, and becomes overdue
+		case !hasSlot && attempts >= targets && a.awaitsConnection(): // it is not sent, and becomes overdue
 		case prefersSingle && (hasSlot || window.tryEnter()):
 			a.startSingle(window)
 		case a.batcher != nil && a.batcher.add(a):
@@ -105,7 +116,11 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 		}
 		attempts++
 		latest, latestAt[t], latestFailed = a, a, false
-		restartTimer(r.wait + r.hedgeDelayAfter(attempts))
+		if r.isNew && r.isShortPoll() && targets > 1 && attempts == targets {
+			restartTimer(r.wait + busyFactor*r.hedgeDelay) // if no gateway answers, they are more likely busy than hung
+		} else {
+			restartTimer(r.wait + r.hedgeDelayAfter(attempts))
+		}
 		r.wait = shorter(r.wait, shortPoll) // a retry may need a new connection, so it must enter the window
 	}
 	if ctx.Err() == nil {
@@ -134,9 +149,9 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 				latestFailed = true
 				failures.add(latest.target, errNoResponse)
 				if latest.line != nil {
-					latest.target.route(pathBatch).closeIfSilent(latest.sent)
+					latest.gateway.forHolders.overdue.Store(int64(latest.sent))
 				} else {
-					latest.closeIfSilent(latest.sent)
+					latest.pool.overdue.Store(int64(latest.sent))
 				}
 			}
 			if attempts%len(c.gateways.targets()) == 0 && !r.persistent {
@@ -148,6 +163,9 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 			}
 			start(false)
 		case a := <-results:
+			if r.onRefusal != nil && errors.As(a.err, new(*Error)) {
+				r.onRefusal(now() - a.response.sent)
+			}
 			a.response.repeated = attempts-undelivered > 1
 			if errors.Is(a.err, errNoPlace) {
 				return a.response, errNoPlace
@@ -188,8 +206,8 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 // awaitsConnection reports whether the attempt would repeat a renewal at a target to which the client is still
 // connecting. Another handshake would delay a busy gateway further. It can help only if a load balancer has chosen a
 // hung gateway, so it is left for the end of the lease.
-func (c *Client) awaitsConnection(a *attempt, attempts int) bool {
-	return a.request.persistent && a.isConnecting.Load() && attempts >= len(c.gateways.targets()) && !a.isUrgent
+func (a *attempt) awaitsConnection() bool {
+	return a.request.persistent && a.isConnecting.Load() && a.urgentStay == 0
 }
 
 // hedgeDelayAfter is short for a renewal whose lease is about to end. A load balancer can send every second attempt to
@@ -240,7 +258,10 @@ func (f *failures) cause() (best error) {
 // add reports the failure, and directs other requests away from the target.
 func (f *failures) add(t target, err error) {
 	t.gateway.resolver.noteFailure(f.request.fields["token"] != nil || f.request.persistent)
-	f.client.gateways.avoid(t, err)
+	// An overdue acquire may only be waiting for a handshake, and must not lead the renewals away from their connection.
+	if err != errNoResponse || f.request.path != pathAcquire {
+		f.client.gateways.avoid(t, err)
+	}
 	if current := f.client.reloader.current.Load(); f.credentials != current {
 		f.credentials, f.misconfigured = current, map[*gateway]bool{}
 	}
@@ -291,7 +312,7 @@ func (f *failures) backoff() time.Duration {
 		pause *= 2
 	}
 	pause = shorter(pause, f.request.maxBackoff)
-	return pause/2 + time.Duration(rand.Int63n(int64(pause/2)+1))
+	return pause/2 + randomBelow(pause/2+1)
 }
 
 // A cleanUp is a release or a withdrawal.

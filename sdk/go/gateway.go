@@ -74,12 +74,14 @@ func (t target) String() string {
 type route struct {
 	target
 	*lane
-	pool                 *pool
-	isNew                bool // as in request
-	isBatch              bool
-	credentials          *credentials // with which the request was last sent, if they come from files
-	callEnded            <-chan struct{}
-	isUrgent, isLongPoll bool // neither waits for a place: the former connects anyway, and the latter fails
+	pool           *pool
+	isNew          bool // as in request
+	isBatch        bool
+	credentials    *credentials // with which the request was last sent, if they come from files
+	callEnded      <-chan struct{}
+	isLongPoll     bool          // it fails instead of waiting for a place
+	hasAlternative bool          // the client has other targets
+	urgentStay     time.Duration // for the handshake of a renewal at the end of its lease; otherwise 0
 	// The lane's latest response before the request got its connection, or never while it waits for one.
 	waitedUntil atomic.Int64
 	connected   atomic.Int64 // when it first got one, or 0; no copy was sent before
@@ -95,7 +97,7 @@ func (t target) route(path string) *route {
 	}
 	l, found := p.lanes.Load(t.address)
 	if !found {
-		l, _ = p.lanes.LoadOrStore(t.address, &lane{handshakes: newWindow(handshakesMax)})
+		l, _ = p.lanes.LoadOrStore(t.address, &lane{handshakes: newWindow(1)})
 	}
 	return &route{target: t, lane: l.(*lane), pool: p, isBatch: path == pathBatch}
 }
@@ -138,6 +140,7 @@ type gateways struct {
 	preferred target // of the next request; the zero value before the first
 	left      target // the latest that has failed other than by silence
 	leftAt    time.Duration
+	spareDue  time.Duration // or 0
 }
 
 // targets returns the URLs, followed by their alternative addresses.

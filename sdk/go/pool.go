@@ -7,7 +7,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"math"
-	"math/rand"
 	"net"
 	"net/http"
 	"sync"
@@ -16,9 +15,9 @@ import (
 )
 
 const (
-	idleTimeout   = 30 * time.Second // lockd-web closes idle connections after 45 s
-	handshakesMax = 2                // in each lane
-	handshakeTime = time.Second      // a handshake then gives up its place, because it may be at a hung gateway
+	idleTimeout   = 30 * time.Second       // lockd-web closes idle connections after 45 s
+	handshakeTime = time.Second            // a handshake then gives up its place, because it may be at a hung gateway
+	slowHandshake = 500 * time.Millisecond // a slower one keeps its place for twice its time again, within its stay
 	// After a change of the TLS files, requests move to new connections over this time. The handshakes of all waiters
 	// at once would delay the renewals.
 	migrationTime = 20 * time.Second
@@ -32,12 +31,13 @@ type pool struct {
 	migrationEnd atomic.Int64
 	proxied      bool
 	answered     atomic.Int64 // when the latest response arrived
+	overdue      atomic.Int64 // when the latest overdue request was sent, or 0 once roundTrip has seen it
 	lanes        sync.Map     // by the address of their target
 }
 
 // A lane is the part of a pool that leads to one target.
 type lane struct {
-	handshakes   *window
+	handshakes   *window      // with one place
 	isConnecting atomic.Bool  // the latest event is the start of a dial
 	answered     atomic.Int64 // when the latest response arrived
 }
@@ -73,9 +73,15 @@ func (p *pool) dialTLS(ctx context.Context, network, address string) (net.Conn, 
 	return (&tls.Dialer{Config: p.transport.Load().TLSClientConfig}).DialContext(ctx, network, address)
 }
 
+// roundTrip first closes the idle connections if there has been no response since an overdue request was sent, because
+// a network fault may have broken all of them. A gateway that is merely busy has had time to answer by now, and keeps
+// its connections, since new ones would add to its load.
 func (p *pool) roundTrip(message *http.Request) (*http.Response, error) {
+	if p.overdue.Swap(0) > p.answered.Load() {
+		p.closeIdle()
+	}
 	previous := p.previous.Load()
-	if previous != nil && int64(now())+rand.Int63n(int64(migrationTime)) < p.migrationEnd.Load() {
+	if previous != nil && int64(now()+randomBelow(migrationTime)) < p.migrationEnd.Load() {
 		return previous.RoundTrip(message)
 	}
 	return p.transport.Load().RoundTrip(message)
@@ -101,9 +107,6 @@ func detached(dial dialFunc) dialFunc {
 	return func(request context.Context, network, address string) (net.Conn, error) {
 		r := request.Value(routeKey{}).(*route)
 		places := r.handshakes
-		if r.isUrgent {
-			places = newWindow(1)
-		}
 		if !places.tryEnter() {
 			if r.isLongPoll {
 				return nil, errNoPlace
@@ -112,23 +115,33 @@ func detached(dial dialFunc) dialFunc {
 			places.slots <- struct{}{} // meanwhile, the transport gives the request any connection that becomes idle
 			r.isQueued.Store(false)
 		}
-		defer places.leaveAfter(places.stay(handshakeTime))()
+		leave := places.leaveAfter(r.handshakeStay())
 		if r.waitedUntil.Load() != int64(never) || isClosed(r.callEnded) {
+			leave()
 			return nil, context.Canceled
 		}
 		r.isConnecting.Store(true)
 		defer r.isConnecting.Store(false)
 		ctx, cancel := context.WithTimeout(context.Background(), attemptTimeout)
 		defer cancel()
-		return dial(ctx, network, address)
+		began := now()
+		connection, err := dial(ctx, network, address)
+		if took := now() - began; err == nil && took > slowHandshake {
+			time.AfterFunc(2*took, leave)
+		} else {
+			leave()
+		}
+		return connection, err
 	}
 }
 
-// closeIfSilent closes the idle connections unless the pool has had a response since the time. A network fault may have
-// broken all of them, but those of a gateway that is merely busy must stay, because new ones would add to its load.
-// The transport would also close a connection that is still being opened, after its first response.
-func (r *route) closeIfSilent(since time.Duration) {
-	if time.Duration(r.pool.answered.Load()) < since && !r.isConnecting.Load() {
-		r.pool.closeIdle()
+// handshakeStay is short if only a new connection can lead past a hung gateway, as behind a load balancer.
+func (r *route) handshakeStay() time.Duration {
+	switch {
+	case r.urgentStay > 0:
+		return r.urgentStay
+	case r.hasAlternative:
+		return r.handshakes.stay(4 * handshakeTime)
 	}
+	return r.handshakes.stay(handshakeTime)
 }

@@ -111,6 +111,8 @@ func refusesLists(err error) bool {
 func (l *Lease) noteRenewed() {
 	if now() > l.lateFrom {
 		l.client.admission.noteLateRenewal()
+	} else {
+		l.client.keepSpare(l.ttl)
 	}
 	l.plan(0)
 }

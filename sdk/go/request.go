@@ -44,6 +44,8 @@ type request struct {
 	single        bool              // never batched
 	lacksPermit   bool              // a long poll is gathered into a batch, or else becomes a short one
 	isNew         bool              // a read, or an acquire without a queue position: its failure would lose nothing
+
+	onRefusal func(took time.Duration) // if set, follows each attempt that fails with an HTTP status
 }
 
 // A response has the fields of all successful responses.
@@ -104,6 +106,11 @@ func (r request) validate() error {
 	}
 	return nil
 }
+
+func (r request) isShortPoll() bool { return r.path == pathAcquire && r.wait <= shortPoll }
+
+// outlastsCall reports whether an overtaken copy continues once it has a connection, which cancelling would close.
+func (r request) outlastsCall() bool { return r.persistent || r.isShortPoll() }
 
 // canBeBatched excludes long polls, which would keep the connection of a batch for seconds.
 func (r request) canBeBatched() bool { return !r.get && !r.single && r.wait <= shortPoll }

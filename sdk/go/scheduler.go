@@ -29,6 +29,12 @@ func (s *scheduler) set(l *Lease, alarm *time.Duration, at time.Duration) {
 	}
 }
 
+func (s *scheduler) isEmpty() bool {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	return len(s.leases) == 0
+}
+
 func (s *scheduler) wakeByLocked(limit time.Duration) {
 	at := now()
 	if next := shorter(longer(limit, at), at.Truncate(time.Second)+time.Second); limit != never && next < s.wakeUp {

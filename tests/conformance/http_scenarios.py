@@ -278,9 +278,76 @@ def hung_handshakes(run):
 
 
 @scenario("connections", OVER_HTTP)
+def last_handshakes(run: Run) -> None:
+    """No handshake ends any more. Two leases, which are renewed singly or together, run out."""
+    relays = [run.enter_context(Relay(run.cluster.gateways[1].port)) for _ in run.languages]
+    drivers = [run.start(language, "burst", f"{run.name}/{language}", TTL_MS, 2, 2, urls=[relay.url, relay.url + "/"])
+               for language, relay in zip(run.languages, relays)]
+    expect(drivers, "ready")
+    expect(drivers, "holding")
+    frozen_at = time.monotonic()
+    for relay in relays:
+        relay.freeze(hangs=10_000)
+    time.sleep(0.75 * TTL_MS / 1000)
+    for driver, relay in zip(drivers, relays):
+        # Each URL gets two ordinary handshakes at most, and four at the end of the leases.
+        assert 0 < (count := sum(at > frozen_at for at in relay.arrivals)) <= 12, f"{driver.id} has begun {count}"
+        driver.kill()
+
+
+@scenario("connections", OVER_HTTP)
+def one_connection(run: Run) -> None:
+    """A process waits for its lock, renews it, releases it, and acquires it again."""
+    names = [f"{run.name}/{language}" for language in run.languages]
+    blockers = [run.start(language, "lock", name, TTL_MS, NO_LIMIT, "value", 1)
+                for language, name in zip(run.languages, names)]
+    expect(blockers, "ready")
+    expect(blockers, "started")
+    relays = [run.enter_context(Relay(run.cluster.gateways[1].port)) for _ in run.languages]
+    holders = [run.start(language, "lock", name, TTL_MS, NO_LIMIT, "value", 2, urls=[relay.url])
+               for language, name, relay in zip(run.languages, names, relays)]
+    expect(holders, "ready")
+    eventually(lambda: all(run.cluster.queue(name) for name in names), "a call does not queue")
+    time.sleep(0.2)  # for the first long poll
+    finish(blockers)
+    complete(blockers, "ok")
+    expect(holders, "started")
+    await_renewals(run, names)
+    finish(holders)
+    expect(holders, "done ok")
+    expect(holders, "started")
+    counts = {holder.id: len(relay.arrivals) for holder, relay in zip(holders, relays)}
+    # On a busy machine, a request can become overdue.
+    assert max(counts.values()) <= (1 if TIMING else 2), f"connections: {counts}"
+    finish(holders)
+    complete(holders, "ok")
+
+
+@scenario("connections", OVER_HTTP)
+def spare_connection(run: Run) -> None:
+    """The first gateway crashes, and the second finishes no further handshake."""
+    pairs = [[run.enter_context(Relay(run.cluster.gateways[1].port)) for _ in range(2)] for _ in run.languages]
+    holders = [run.start(language, "lock", f"{run.name}/{language}", TTL_MS, NO_LIMIT, "value", 1,
+                         urls=[relay.url for relay in pair]) for language, pair in zip(run.languages, pairs)]
+    expect(holders, "ready")
+    expect(holders, "started")
+    time.sleep(24)
+    eventually(lambda: all(len(second.requests) > 1 for _, second in pairs), "a holder has no spare connection")
+    for first, second in pairs:
+        first.refuses = second.refuses = True
+        first.restart(delay=0)
+    for _ in range(2):
+        await_renewals(run, [holder.name for holder in holders])
+    for _, second in pairs:
+        second.refuses = False
+    finish(holders)
+    complete(holders, "ok")
+
+
+@scenario("connections", OVER_HTTP)
 def bounded_handshakes(run: Run) -> None:
-    """No handshake at the first URL ends. Each bound admits two at once, and two more after 1 s. The time has doubled
-    for the second of those, so only one more can follow within 3 s. Other clients also have a URL that works."""
+    """No handshake at the first URL ends. Each bound admits one at once, and another after 1 s. The time has then
+    doubled, so no more can follow within 3 s. Other clients also have a URL that works."""
     def start(language: str, *others: str) -> tuple[Driver, Relay, float]:
         relay = run.enter_context(Relay(0))
         relay.freeze(hangs=10_000)
@@ -295,11 +362,10 @@ def bounded_handshakes(run: Run) -> None:
 
     stalled = [start(language) for language in run.languages]
     moving = [start(language, run.cluster.urls[1])[0] for language in run.languages]
-    for language, (driver, relay, began) in zip(run.languages, stalled):
-        places = 4 if language in WITH_BATCHES else 2  # probes use those of the holders
-        eventually(lambda: len(relay.arrivals) > 4 and time.monotonic() > began + 3, f"{driver.id} stops connecting")
+    for driver, relay, began in stalled:
+        eventually(lambda: len(relay.arrivals) > 2 and time.monotonic() > began + 3, f"{driver.id} stops connecting")
         counts = [sum(arrival < began + seconds for arrival in relay.arrivals) for seconds in (0.95, 2.9)]
-        assert counts[0] <= places and counts[1] <= 2.5 * places, f"{driver.id} has begun {counts} handshakes"
+        assert counts[0] <= 2 and counts[1] <= 4, f"{driver.id} has begun {counts} handshakes"
     expect(moving, "holding")
     send(moving, "finish")
     complete(moving, "ok")

@@ -275,6 +275,74 @@ def many_contenders(simulate):
     assert [x.time for x in run.attempts("acquire") if x.lock == 1] == [2170]
 
 
+def two_gateways(scheme="https"):
+    return mock.patch.dict(os.environ, URLS=f"{scheme}://127.0.0.1,{scheme}://127.0.0.2")
+
+
+@rule
+def gradual_start(simulate):
+    def starts(calls, delays, begin=0):
+        """Returns when each acquire was first sent. The responses take these times in turn."""
+        turns = itertools.cycle(delays)
+        run = simulate([(0, 0)] * (begin > 0) + together(calls, 0, begin), lambda request: request.serve(
+            lambda attempt: (next(turns) if attempt.action == "acquire" else 2, *GRANT)), end=60_000)
+        assert_results(run, ok=calls + (begin > 0))
+        return [x.time - begin for x in first_polls(run, begin)]
+
+    def rounds(times):
+        return len([ms for ms in gaps(times) if ms > 20]) + 1
+
+    # Under load, the response times vary. The client then has one request at a time.
+    loaded = [900, 200, 500, 700, 400, 600, 300, 800]
+    assert min(gaps(times := starts(20, [150, *loaded * 3]))) >= 150, times
+    # Prompt responses, and those that are only far away, double the number in each round.
+    assert rounds(times := starts(31, [50])) == 5, times
+    assert rounds(times := starts(32, [400])) == 6, times
+    assert rounds(times := starts(8, [900])) == 2, times
+    assert sum(ms < 100 for ms in starts(330, loaded)) == 10
+    assert rounds(times := starts(20, loaded, begin=30_100)) == 1, times
+
+    # An acquire without a response makes room for another after 5 s.
+    run = simulate(together(20, 0), lambda request: request.hang(), end=12_000)
+    assert [round(x.time, -2) for x in first_polls(run, 0)] == [0, 5000, 10_000], first_polls(run, 0)
+
+
+@rule
+def overdue_acquire(simulate):
+    """One lock is held at the first gateway, and no gateway answers the acquire of another."""
+    def answer(attempt):
+        return HANG_MS if attempt.lock else 2, *GRANT
+
+    with two_gateways():
+        run = simulate([(0, 9000), (500, 9000)], lambda request: request.serve(answer), end=8000)
+    assert [round(x.time, -2) for x in run.attempts("acquire", 500, 6000)] == [500, 1500, 4500, 5600], run.requests
+    renewals = [x.host for x in run.requests if x.attempts and x.attempts[0].action == "renew"]
+    assert len(renewals) >= 3 and set(renewals) == {"127.0.0.1"}, renewals
+
+
+@rule
+def spare_requests(simulate):
+    def spares(finish, ttl_ms=10_000):
+        grant = {**GRANT[1], "ttl_ms": ttl_ms, "lease_ms": ttl_ms}
+        run = simulate([(0, finish)], lambda x: x.reject(503) if x.kind == "spare" else x.serve(
+            lambda _: (2, 200, grant)), end=finish + 50_000)
+        assert_results(run, ok=1)
+        assert all((x.kind == "spare") == (x.host == "127.0.0.2") for x in run.requests), run.requests
+        return run.times("spare")
+
+    with two_gateways():
+        runs = [spares(70_000) for _ in range(8)]
+        for times in runs:
+            assert len(times) >= 3 and times[0] < 24_100 and times[-1] < 70_000, times
+            assert all(20_000 <= ms < 22_100 for ms in gaps(times)), times
+        assert len({times[0] // 1000 for times in runs}) > 1, runs
+        assert not spares(1900) and not spares(70_000, ttl_ms=50_000)
+    with two_gateways("http"):
+        assert not spares(70_000)
+    with mock.patch.dict(os.environ, URLS="https://127.0.0.1"):
+        assert not spares(70_000)
+
+
 @python_rule
 def slow_handshakes(simulate):
     """The handshakes of 200 waiters occupy the client's thread for longer than a TTL. One other lock is held."""
@@ -294,14 +362,14 @@ def slow_batch(simulate):
     def answer(attempt):
         if attempt.action != "acquire" or not attempt.batched or attempt.number > 0:
             return 2, *GRANT
-        return HANG_MS if attempt.time > 9000 and attempt.index > 40 else attempt.index * 50, *GRANT
+        return HANG_MS if attempt.time > 39_000 and attempt.index > 40 else attempt.index * 50, *GRANT
 
-    run = simulate(together(100, 100) + together(132, 8000, start=1000) + together(132, 16_000, start=10_000),
-                   during(1000, 20_000, lambda request: request.serve(answer)))
+    run = simulate(together(100, 100) + together(132, 38_000, start=31_000) + together(132, 46_000, start=40_000),
+                   during(31_000, 50_000, lambda request: request.serve(answer)))
     assert_results(run, ok=364)
-    assert max(x.index for x in run.attempts("acquire", 1000, 9000)) > 40
+    assert max(x.index for x in run.attempts("acquire", 31_000, 39_000)) > 40
     copies = [x.time for x in run.attempts("acquire") if x.number > 0]
-    assert copies and 13_000 <= min(copies) and max(copies) < 13_100, copies
+    assert copies and 43_000 <= min(copies) and max(copies) < 43_100, copies
 
 
 @batch_rule
@@ -330,14 +398,14 @@ def single_retries(simulate):
 
 @batch_rule
 def late_renewals_slow_acquires(simulate):
-    """One lock is held, and its first renewal is answered at 3.5 s or in time. No other acquire is answered."""
+    """One lock is held, and its renewal at 32 s is answered at 33.5 s or in time. No other acquire is answered."""
     def admitted_each_second(renewal_ms):
         def answer(attempt):
-            return HANG_MS if attempt.lock else renewal_ms if 1000 < attempt.time < 3500 else 2, *GRANT
+            return HANG_MS if attempt.lock else renewal_ms if 31_000 < attempt.time < 33_500 else 2, *GRANT
 
-        jobs = together(1, 9000) + together(100, 1) + together(600, 9000, start=3600)
-        run = simulate(jobs, during(1000, 9000, lambda request: request.serve(answer)), end=6500)
-        return [sum(x.number == 0 for x in run.attempts("acquire", at, at + 1000)) for at in (3550, 4550, 5550)]
+        jobs = together(1, 39_000) + together(100, 1) + together(600, 39_000, start=33_600)
+        run = simulate(jobs, during(31_000, 39_000, lambda request: request.serve(answer)), end=36_500)
+        return [sum(x.number == 0 for x in run.attempts("acquire", at, at + 1000)) for at in (33_550, 34_550, 35_550)]
 
     assert (counts := admitted_each_second(2)) == [256, 256, 88], counts
     assert (counts := admitted_each_second(1500)) == [8, 8, 256], counts
@@ -473,7 +541,8 @@ def loss_before_release(simulate):
 def run_alone(simulate, action, times, respond):
     """Makes one request with this action at each time, and no other request from the first time on. Returns the run
     and the first attempt of each request. The times are multiples of 40, and below twice the first. The gateway has no
-    lists. Two further locks reveal that after 2 s, so renewals must be due within the following minute."""
+    lists. Two further locks reveal that after 2 s, so renewals must be due within the following minute. Otherwise,
+    one further lock begins the gradual start, which ends after 30 s."""
     def grant(attempt):
         if attempt.lock >= len(times):
             return 2, *GRANT
@@ -482,7 +551,7 @@ def run_alone(simulate, action, times, respond):
 
     end = times[-1] + 2000
     jobs = [(time if action == "acquire" else 0, time if action == "release" else 2 * end) for time in times]
-    run = simulate(jobs + (together(2, 3000) if action == "renew" else []),
+    run = simulate(jobs + (together(2, 3000) if action == "renew" else [(0, 0)]),
                    lambda request: respond(request, functools.partial(request.serve, grant)), end=end, has_lists=False)
     assert {x.action for request in run.requests for x in request.attempts if x.time >= times[0]} == {action}
     return run, sorted((x for x in run.attempts(action, times[0]) if x.number == 0), key=lambda x: x.lock)
@@ -496,7 +565,7 @@ def windows_recover(simulate):
             return request.reject(404)
         return request.hang() if any(0 <= request.time - begin < 2000 for begin in stalls) else serve()
 
-    stalls = 20_000, 36_000
+    stalls = 40_000, 56_000
     for action in ACTIONS:
         _, firsts = run_alone(simulate, action, sorted(stalls * 128), respond)
         for begin in stalls:

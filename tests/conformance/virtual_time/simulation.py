@@ -3,10 +3,11 @@
 
 A driver gets the arguments `END START:FINISH[:LOCK]...`. For each job, it acquires a lock with the default options at
 START, and releases it at FINISH. The jobs are numbered from 0, and LOCK defaults to that number. If LOCK is
-`observe`, the job observes an election instead. The driver prints these events, and reads one line after each:
+`observe`, the job observes an election instead. The variable `URLS` can list the gateways, separated by commas. The
+driver prints these events, and reads one line after each:
 
     TIME done JOB ok|lost|error     the line is empty
-    TIME request PATH BODY          the line is `TIME STATUS`, followed by `TIME TEXT` for each line of the response
+    TIME request HOST/PATH BODY     the line is `TIME STATUS`, followed by `TIME TEXT` for each line of the response
 
 Tabs separate the lines of a body. The statuses `reset` and `certificate` are failures of the connection.
 """
@@ -53,15 +54,18 @@ class Attempt:
 
 @dataclasses.dataclass
 class Request:
-    """Its methods return responses. The kind is `single`, `list`, `batch` or `probe`. An observation has no
-    attempts."""
+    """Its methods return responses. The kind is `single`, `list`, `batch`, `probe` or `spare`. An observation has
+    no attempts."""
     time: int
     kind: str
     attempts: list[Attempt]
+    host: str
 
     def serve(self, answer=lambda attempt: (2, *GRANT), delay=1):
         """The gateway gets the request after the delay. `answer` returns a further delay, a status and a body."""
         begin = self.time + delay
+        if self.kind == "spare":
+            return [(begin, 200), (begin, "{}")]
         answers = sorted(((*answer(attempt), attempt.index) for attempt in self.attempts), key=lambda each: each[0])
         if self.kind == "list":
             answers = [combine(answers)]
@@ -107,7 +111,8 @@ class Simulation:
 
     def _answer(self, time, path, body, respond):
         action, lines = path.rpartition("/")[2], [json.loads(text) for text in body.split("\t") if text]
-        request = Request(time, "single" if action != "batch" else "batch" if lines else "probe", [])
+        kind = {"batch": "batch" if lines else "probe", "readyz": "spare"}.get(action, "single")
+        request = Request(time, kind, [], path.partition("/")[0])
         assert not any("leases" in line.get("body", ()) for line in lines), "a list is a line of a batch"
         if action == "renew" and "leases" in lines[0]:
             assert len(lines[0]) == 1 and 1 < len(lines[0]["leases"]) <= 1000 and len(body) <= 128 << 10, body[:200]

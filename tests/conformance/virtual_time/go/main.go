@@ -56,8 +56,11 @@ func sleepUntil(ctx context.Context, ms string) error {
 type transport struct{}
 
 func (transport) RoundTrip(request *http.Request) (*http.Response, error) {
-	body := strings.ReplaceAll(string(must(io.ReadAll(request.Body))), "\n", "\t")
-	steps := strings.Split(ask("request", request.URL.Path, body), "\t")
+	var body string
+	if request.Body != nil {
+		body = strings.ReplaceAll(string(must(io.ReadAll(request.Body))), "\n", "\t")
+	}
+	steps := strings.Split(ask("request", request.URL.Hostname()+request.URL.Path, body), "\t")
 	at, status, _ := strings.Cut(steps[0], " ")
 	switch err := sleepUntil(request.Context(), at); {
 	case err != nil:
@@ -104,7 +107,8 @@ func runJob(client *lockd.Client, number, job string) {
 
 func main() {
 	output = os.NewFile(uintptr(must(syscall.Dup(1))), "output") // faketime adds headers to what descriptor 1 gets
-	client := must(lockd.New(lockd.Config{OnError: func(error) {},
+	urls := strings.FieldsFunc(os.Getenv("URLS"), func(r rune) bool { return r == ',' })
+	client := must(lockd.New(lockd.Config{Gateways: urls, OnError: func(error) {},
 		WrapTransport: func(http.RoundTripper) http.RoundTripper { return transport{} }}))
 	for i, job := range os.Args[2:] {
 		go runJob(client, strconv.Itoa(i), job)
