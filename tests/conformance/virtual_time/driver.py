@@ -37,13 +37,13 @@ class Selector(selectors.SelectSelector):
 
 
 class Transport:
-    def __init__(self, protocol):
-        self.protocol = protocol
+    def __init__(self, protocol, host):
+        self.protocol, self.host = protocol, host
         protocol.connection_made(self)
 
     def write(self, request):
         head, _, body = request.decode().partition("\r\n\r\n")
-        steps = ask("request", head.split()[1].partition("?")[0], body).split("\t")
+        steps = ask("request", self.host + head.split()[1].partition("?")[0], body).split("\t")
         self.response = asyncio.ensure_future(self.respond(*(step.split(" ", 1) for step in steps)))
 
     def abort(self):
@@ -71,12 +71,12 @@ def main(end, *jobs):
         def __init__(self):
             super().__init__(Selector())
 
-        async def create_connection(self, new_protocol, *_, **__):
+        async def create_connection(self, new_protocol, host, *_, **__):
             global elapsed
             if HANDSHAKE_MS:
                 await asyncio.sleep(0.001)
                 elapsed += HANDSHAKE_MS / 1000  # CPU time, in which the loop does nothing else
-            transport = Transport(new_protocol())
+            transport = Transport(new_protocol(), host)
             return transport, transport.protocol
 
     async def run(number, start, finish, name=None):
@@ -101,7 +101,8 @@ def main(end, *jobs):
 
     logging.getLogger("lockd").setLevel(logging.ERROR)
     lockd.web.engine.Loop = Loop
-    client = lockd.aio.Client("https://127.0.0.1,https://127.0.0.2" if HANDSHAKE_MS else "http://127.0.0.1")
+    urls = "https://127.0.0.1,https://127.0.0.2" if HANDSHAKE_MS else "http://127.0.0.1"
+    client = lockd.aio.Client(os.environ.get("URLS") or urls)
     jobs_done = asyncio.run_coroutine_threadsafe(run_all(), client._engine.loop)  # the only loop in virtual time
     started.set()
     jobs_done.result()

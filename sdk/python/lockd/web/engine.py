@@ -22,7 +22,7 @@ from lockd.errors import Closed, Deadline, Error, NoMemory
 from lockd.web.failure import Failure
 from lockd.web.gateways import Gateways
 from lockd.web.waiters import Waiters
-from lockd.web.window import Window
+from lockd.web.window import GradualStart, Window
 
 if sys.platform == "win32":
     from asyncio import ProactorEventLoop as SystemLoop  # select() is limited to 512 sockets
@@ -63,7 +63,9 @@ class WebEngine(Engine):
         self.gateways = gateways
         self.acquires, self.withdrawals = Window(gateways.budget.window_size), Window(gateways.budget.window_size)
         self.windows: dict[str, Window] = collections.defaultdict(Window)  # by the path of the other requests
-        self.waiters = Waiters(gateways.budget)
+        self.waiters, self.gradual_start = Waiters(gateways.budget), GradualStart()
+        self.loan: asyncio.Future[Any] | None = None  # the result of the last acquire to use the holders' connections
+        self.has_leases = False  # that are renewed in the background
         self.retries = Window(4, 0.1, backs_off=False)  # paces the acquires that a limit has refused
         self.recent_waits: collections.deque[tuple[str, float, float]] = collections.deque(maxlen=32)
         """The name, start and end of the acquires that were granted during a long poll."""

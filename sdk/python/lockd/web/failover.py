@@ -37,12 +37,14 @@ class Failures:
         self._misconfigured: dict[Gateway, Snapshot] = {}  # with the credentials of the attempt
         self._causes: dict[Target, tuple[int, int, str]] = {}  # the rank, number and text of the latest failure
 
-    def add(self, target: Target, failure: Failure, used: Snapshot | None = None) -> None:
+    def add(self, target: Target, failure: Failure, used: Snapshot | None = None, *, avoids: bool = True) -> None:
         """The failure gets the text and the rank of the most specific cause, which another gateway may have given."""
         self.count += 1
         if failure.is_misconfiguration:
             self._gateways.note_refusal(target)
-        self._gateways.avoid(target)
+        if avoids and self._gateways.preferred == target:
+            self._gateways.preferred = self._gateways.after(target)
+        target.gateway.resolver.look_up()
         may_need_tls = failure.is_disconnect and not (target.gateway.uses_tls or target.gateway.has_answered)
         text = f"{target}: {failure}" + may_need_tls * "; if the gateway uses TLS, write https://"
         if (failure.rank, self._causes.get(target, [0])[0]) != (SILENCE, STATUS):  # it may still await the cluster
@@ -118,6 +120,7 @@ class Call:
         """
         self.copies = 0  # that were sent and not refused, so that they may take effect
         self.sent = 0.0  # when the attempt that succeeded was sent
+        self.on_response: Callable[[float], None] = lambda _seconds: None  # follows each response to an attempt
         self._engine, self._path, self._fields, self._hedge_delay = engine, path, fields, hedge_delay
         self._wait, self._needs_upgrade, self._validities, self._entries = wait, needs_upgrade, validities, entries
         self.is_new = path == ACQUIRE and not previous
@@ -127,7 +130,9 @@ class Call:
         self._result: asyncio.Future[Document | Failure] = engine.loop.create_future()
         self._running: dict[int, asyncio.Task[None]] = {}  # by their number, from 1
         self._target, self._attempts = engine.gateways.preferred, 0
-        self._has_latest_failed = self._is_at_limit = False
+        self._has_latest_failed = self._is_at_limit = self._is_borrower = False
+        self._is_short_poll = path == ACQUIRE and wait <= SHORT_POLL
+        self._latest_at: dict[Target, int] = {}  # the number of the latest attempt
         self._turn: object = None  # the latest key in engine.retries
         self._timer: asyncio.TimerHandle | None = None
         self._began: dict[int, float] = {}  # of the running attempts that no longer await other handshakes
@@ -146,7 +151,7 @@ class Call:
         self._window.hurry((self, self._attempts + 1))
 
     def _pool(self, target: Target) -> Pool:
-        return self._engine.gateways.pool(target, self._is_for_holder)
+        return self._engine.gateways.pool(target, self._is_for_holder or self._is_borrower)
 
     async def run(self) -> Document:
         """Return the body of the successful response, or raise Failure. Only a cancellation limits the time."""
@@ -160,8 +165,8 @@ class Call:
             self._window.leave((self, self._attempts + 1))
             for number, attempt in self._running.items():
                 self._window.leave((self, number))
-                if not (self._is_persistent and number in self._began):  # the next renewal needs the connection
-                    attempt.cancel()
+                if not ((self._is_persistent or self._is_short_poll) and number in self._began):
+                    attempt.cancel()  # this closes its connection, which the next request would have to replace
         if isinstance(result, Failure):
             raise result
         return result
@@ -175,13 +180,18 @@ class Call:
     def _start(self) -> None:
         if self._result.done():
             return
-        gateways, wait = self._engine.gateways, self._wait
+        engine, gateways, wait = self._engine, self._engine.gateways, self._wait
+        # A lock is granted on a connection that can renew it, and a renewal waits behind one short poll at most.
+        may_borrow = self._path == ACQUIRE and (self._is_short_poll or not engine.has_leases)
+        if may_borrow and not (self._attempts or self._kept) and (not engine.loan or engine.loan.done()):
+            self._is_borrower, engine.loan = True, self._result
         first = self._kept[0] if self._kept else gateways.preferred
         self._target = gateways.after(self._target) if self._attempts else first
-        self._attempts += 1
+        self._attempts = self._latest_at[self._target] = self._attempts + 1
         self._has_latest_failed, self._wait = False, min(wait, SHORT_POLL)
         self._running[self._attempts] = self._engine.spawn(self._attempt(self._attempts, self._target, wait))
-        patience = wait + self._current_hedge_delay()
+        are_all_busy = self.is_new and self._is_short_poll and 1 < self._attempts == len(gateways.targets())
+        patience = wait + self._current_hedge_delay() * (3 if are_all_busy else 1)  # they are unlikely to be all hung
         self._set_timer(patience, partial(self._check_progress, patience, self._engine.paused_seconds()))
 
     def _current_hedge_delay(self) -> float:
@@ -209,9 +219,9 @@ class Call:
         if not self._is_persistent and self._attempts in self._running.keys() - self._began:
             self._running[self._attempts].cancel()  # or copies would accumulate behind hung handshakes
         self._has_latest_failed = True
-        self._failures.add(self._target, of_exception(asyncio.TimeoutError()))
-        if pool.answered <= since:  # a network fault may have broken all connections
-            pool.close()
+        # An acquire may only be waiting for a handshake, and must not lead the renewals away from their connection.
+        self._failures.add(self._target, of_exception(asyncio.TimeoutError()), avoids=self._path != ACQUIRE)
+        pool.overdue = since
         self._retry()
 
     def _retry(self) -> None:
@@ -231,10 +241,11 @@ class Call:
         """Whether an attempt would repeat a renewal at a target to which the client is still connecting.
 
         Another handshake would delay a busy gateway further. It can help only if a load balancer has chosen a hung
-        gateway, so it is left for the end of the lease.
+        gateway, so it is left for the end of the lease. Even then, it must not wait behind an earlier copy.
         """
-        return (self._is_persistent and self._pool(target).is_connecting
-                and self._attempts >= len(self._engine.gateways.targets()) and not self._ends_within(2))
+        is_queued = self._latest_at.get(target) in self._running.keys() - self._began
+        return (self._is_persistent and self._attempts >= len(self._engine.gateways.targets())
+                and (is_queued or (self._pool(target).is_connecting and not self._ends_within(2))))
 
     async def _attempt(self, number: int, target: Target, wait: float) -> None:
         limit: asyncio.TimerHandle | None = None
@@ -244,13 +255,14 @@ class Call:
             limit = limit or self._engine.loop.call_later(wait + ATTEMPT_SECONDS, self._running[number].cancel)
             self._began[number] = now()
 
-        gateways, is_urgent = self._engine.gateways, self._ends_within(2)
+        gateways = self._engine.gateways
+        stay = self._hedge_delay / 4 * len(gateways.targets()) if self._ends_within(2) else 0
         try:
             if number == 1:
                 self.return_connection()  # the pool hands out its latest connection first
             while not self._result.done():  # repeats the request with the other token
                 used = gateways.credentials.choose(target.gateway, self._may_fall_back())
-                connection = await gateways.connect(target, self._pool(target), begin, self._dns_patience(), is_urgent)
+                connection = await gateways.connect(target, self._pool(target), begin, self._dns_patience(), stay)
                 used = Snapshot(used.token, connection.tls)
                 if self._result.done():
                     self._pool(target).put(connection)
@@ -277,6 +289,8 @@ class Call:
 
     async def _exchange(self, connection: Connection, target: Target, wait: float, used: Snapshot) -> None:
         gateways, pool = self._engine.gateways, self._pool(target)
+        if self._is_borrower:  # meanwhile, it counts as a waiter's, which a holder can close to get a descriptor
+            gateways.budget.add(connection)
         try:
             fields, sent = self._fields(), now()
             if self._path == ACQUIRE:
@@ -288,8 +302,12 @@ class Call:
         except BaseException:
             connection.close()
             raise
+        finally:
+            if self._is_borrower:
+                gateways.budget.remove(connection)
+        self.on_response(now() - sent)
         is_queued = self._path == ACQUIRE and (document or {}).get("held") is False
-        if is_queued and not self._result.done() and not pool.is_scarce():
+        if is_queued and not (self._is_borrower or self._result.done() or pool.is_scarce()):
             self._kept, self._pool(target).answered = (target, connection), now()
         else:
             self._pool(target).put(connection)

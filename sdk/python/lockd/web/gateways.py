@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import asyncio
 import collections
+import contextlib
 import errno
 import ipaddress
 import json
@@ -30,7 +31,7 @@ from lockd.web.workers import Workers
 
 ATTEMPT_SECONDS = 10.0
 _DOING = "creating a client"
-_HANDSHAKES, _HANDSHAKE_SECONDS = 2, 1.0  # the window of a pool
+_HANDSHAKE_SECONDS, _SLOW_HANDSHAKE_SECONDS = 1.0, 0.5
 _MIGRATION_SECONDS = 20  # over which connections follow new TLS files; a burst of handshakes would delay renewals
 _IDLE_SECONDS = 30  # lockd-web closes idle connections after 45 s
 _SURPLUS_SECONDS = 0.1  # replaces it for waiters while the process has too many connections
@@ -80,9 +81,9 @@ class Pool:
     def __init__(self, is_for_holders: bool, credentials: Credentials) -> None:
         self.is_for_holders, self._credentials = is_for_holders, credentials
         self._idle: collections.deque[tuple[Connection, float]] = collections.deque()
-        self.answered = now()
+        self.answered, self.overdue = now(), -math.inf  # the latter is when the latest overdue request began
         self.is_connecting = False  # the latest event is the start of a connection
-        self.handshakes = Window(_HANDSHAKES, _HANDSHAKE_SECONDS)
+        self.handshakes = Window(1)
         self.waiting: dict[asyncio.Future[Connection | Exception], float] = {}  # requests, by their time of arrival
 
     def is_scarce(self) -> bool:
@@ -153,10 +154,22 @@ class Gateways:
         targets = self.targets()
         return targets[(targets.index(target) + 1) % len(targets) if target in targets else 0]
 
-    def avoid(self, target: Target) -> None:
-        if self.preferred == target:
-            self.preferred = self.after(target)
-        target.gateway.resolver.look_up()
+    def spare(self) -> Target | None:
+        """Return the target that would get the renewals next, if it needs a handshake and is another server."""
+        used, spare = self.preferred, self.after(self.preferred)
+        old, new = (each.address or "".join(each.gateway.resolver.addresses[:1]) for each in (used, spare))
+        is_other = spare.gateway is not used.gateway or (old != new and (":" in old) == (":" in new))
+        return spare if is_other and spare.gateway.uses_tls else None
+
+    async def use_spare(self, target: Target) -> None:
+        """The result is ignored. A gateway that is down now may be back by the time that it is needed."""
+        gateway, pool = target.gateway, self.pool(target, is_for_holders=True)
+        with contextlib.suppress(Exception), contextlib.ExitStack() as on_failure:
+            on_failure.callback((connection := await self.connect(target, pool, lambda: None)).close)
+            await connection.send(f"GET {gateway.path}/readyz HTTP/1.1\r\nHost: {gateway.authority}\r\n\r\n".encode())
+            await connection.read_document()
+            on_failure.pop_all()
+            pool.put(connection)
 
     def note_refusal(self, target: Target) -> None:
         """After a refusal, connections with earlier TLS files are replaced at once."""
@@ -171,38 +184,42 @@ class Gateways:
         return self._pools.get(key) or self._pools.setdefault(key, Pool(is_for_holders, self.credentials))
 
     async def connect(
-        self, target: Target, pool: Pool, on_turn: Job, dns_patience: float | None = None, is_urgent: bool = False
+        self, target: Target, pool: Pool, on_turn: Job, dns_patience: float | None = None, stay: float = 0
     ) -> Connection:
         """Return an idle or a new connection. `on_turn` is called when the request no longer waits for others.
 
-        A TLS handshake costs as much as dozens of renewals. It outlasts its request. That of a waiter keeps its place
-        in the window for twice its duration, so that a burst leaves about half of this thread's time to the holders.
+        A TLS handshake costs as much as dozens of renewals. It outlasts its request, and a pause follows a slow one.
+        It keeps the pool's only place briefly if only a new connection can lead past a hung gateway.
         """
+        if pool.answered <= pool.overdue:  # a busy gateway would have answered by now, so all connections may be broken
+            pool.close()
+        pool.overdue = -math.inf
         if (connection := pool.take()) or not target.gateway.uses_tls:
             on_turn()
             return connection or await self._dial(target, pool, dns_patience)
 
         async def shake_hands() -> None:
-            began = now()
+            began, pause = now(), 0.0
             try:
                 if not request.done():
                     on_turn()
                     connection = await self._dial(target, pool, dns_patience)
+                    pause = 2 * took if (took := now() - began) > _SLOW_HANDSHAKE_SECONDS else 0
                     pool.put(connection) if request.done() else request.set_result(connection)
             except Exception as error:
                 if not request.done():
                     request.set_result(error)
             finally:
-                loop.call_later(0 if pool.is_for_holders else now() - began, pool.handshakes.leave, request)
+                loop.call_later(pause, pool.handshakes.leave, request)
 
         def start() -> None:
             loop.call_later(ATTEMPT_SECONDS, loop.create_task(shake_hands()).cancel)
 
         loop = asyncio.get_running_loop()
         request: asyncio.Future[Connection | Exception] = loop.create_future()
-        pool.waiting[request] = now()
+        pool.waiting[request], pool.handshakes.seconds = now(), _HANDSHAKE_SECONDS * (4 if self.targets()[1:] else 1)
         try:
-            start() if is_urgent else pool.handshakes.enter(request, start)
+            pool.handshakes.enter(request, start, stay=stay)
             if isinstance(result := await request, Exception):
                 raise result
             on_turn()

@@ -4,13 +4,13 @@
 from __future__ import annotations
 
 import asyncio
-import functools
 import math
 import os
 import re
 import socket
 import sys
 from collections.abc import Callable
+from functools import lru_cache, partial
 from typing import Optional
 
 from lockd.core.clock import now
@@ -46,7 +46,7 @@ class Terms:
             self.timeout = max(float(wait) + 0.5, 5)
 
 
-@functools.lru_cache(maxsize=1)
+@lru_cache(maxsize=1)
 def _default_label(pid: int) -> str:
     """`lockctl why` recognizes a process by this form. It fits the limit of 256 bytes."""
     directory, program = os.path.split(sys.argv[0] if getattr(sys, "argv", None) else "")
@@ -99,6 +99,7 @@ class RemoteLease:
                     raise
                 warnings.add(f"acquiring the lock {self.name!r} again: {str(failure).partition(';')[0]}")
             finally:
+                self.engine.gradual_start.leave(self)
                 if self._poll:
                     self._poll.return_connection()
             self.withdraw()
@@ -117,14 +118,17 @@ class RemoteLease:
             caller.report_queued()
             await self.engine.waiters.wait_in_backlog(waiter, terms.wait_until)
         long_poll = waiter.queue_ttl / 3  # leaves time for a failover before the position expires
-        began, wait, warning, late_token = now(), self._take_first_poll(), "", None
+        if (wait := self._take_first_poll()) <= SHORT_POLL:
+            timeout = math.inf if terms.timeout is None else terms.timeout
+            await self.engine.gradual_start.await_turn(self, min(timeout, terms.wait_until - now()))
+        began, warning, late_token = now(), "", None
         while True:
             wait = max(0.001, min(wait, terms.wait_until - now())) if terms.may_wait else 0
             poll = self._poll = Call(self.engine, ACQUIRE, lambda: fields, self.hedge_delay, report=report,
                                      wait=wait, previous=self._poll, needs_upgrade=bool(terms.mode),
                                      is_campaign=terms.is_campaign, window=self.engine.acquires, lane=waiter.lane)
             poll.is_new &= not self.continues
-            waiter.hurry_poll = poll.hurry
+            waiter.hurry_poll, poll.on_response = poll.hurry, partial(self.engine.gradual_start.note_response, self)
             response = await poll.run()
             self._was_accepted, self._may_arrive = True, self._may_arrive or poll.copies > 1
             if late_token not in (None, response.get("token")):

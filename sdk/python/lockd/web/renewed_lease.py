@@ -6,6 +6,7 @@ from __future__ import annotations
 import asyncio
 import json
 import math
+import random
 from collections.abc import Callable
 from typing import NamedTuple
 
@@ -15,6 +16,7 @@ from lockd.web.connection import Document
 from lockd.web.engine import WebEngine
 from lockd.web.failover import BACKOFF_MIN, RENEW, Call
 from lockd.web.failure import SILENCE, Failure
+from lockd.web.gateways import ATTEMPT_SECONDS
 from lockd.web.lease import RemoteLease
 
 
@@ -31,6 +33,7 @@ _CAUSES = "no connection: ", "no connection or no quorum: ", "", ""
 _NO_FAILURE = -1, "", False  # the rank, the text, and whether it shows an outage
 _ENTRIES_MAX, _BYTES_MAX, _ENTRY_BYTES = 1000, 127 << 10, 100  # of a list, and of an entry without its name
 _FALLBACK_SECONDS = 60  # without lists, after one was refused
+_SPARE_SECONDS, _SPARE_TTL = 20, 50  # with a longer TTL, renewals keep no connection open, and have time to open one
 
 
 class RenewedLease(RemoteLease):
@@ -99,16 +102,17 @@ class Renewals:
         self._due: dict[RenewedLease, float] = {}  # of the leases that are not being renewed
         self._requests: dict[RenewedLease, tuple[asyncio.Task[None], set[RenewedLease]]] = {}  # the latest of each
         self._timer: asyncio.TimerHandle | None = None
-        self._timer_at, self._single_until = math.inf, -math.inf
+        self._timer_at, self._single_until, self._spare_at = math.inf, -math.inf, -math.inf
 
     def start(self, lease: RenewedLease, on_result: Callable[[], None]) -> None:
         """`on_result` follows each single renewal. Renewals continue after the lock counts as lost. If the lease has
         survived, the next holder then does not start while this one is still stopping."""
-        lease.granted_at, self._on_result[lease] = now(), on_result
+        lease.granted_at, self._on_result[lease], self._engine.has_leases = now(), on_result, True
         self._schedule(lease, self._engine.paused_seconds())
 
     def stop(self, lease: RenewedLease) -> None:
         self._on_result.pop(lease, None)
+        self._engine.has_leases = bool(self._on_result)
         self._due.pop(lease, None)
         if lease in self._requests:
             task, needed = self._requests.pop(lease)
@@ -142,6 +146,15 @@ class Renewals:
                 self._requests[lease] = request
                 self._due.pop(lease, None)
 
+    def _keep_spare(self) -> None:
+        """Keep a connection to the next gateway, so that a crash needs no handshakes."""
+        if now() > self._spare_at + _SPARE_SECONDS:  # spreads the handshakes of clients that have started together
+            self._spare_at = now() + random.SystemRandom().uniform(0, _SPARE_SECONDS)
+        if now() >= self._spare_at and (target := self._engine.gateways.spare()):
+            self._spare_at = now() + _SPARE_SECONDS
+            request = self._engine.spawn(self._engine.gateways.use_spare(target))
+            self._engine.loop.call_later(ATTEMPT_SECONDS, request.cancel)
+
     async def _renew(self, leases: list[RenewedLease], needed: set[RenewedLease], not_before: float) -> None:
         def report(failure: Failure) -> None:
             for lease in needed:  # stop() removes a lease from it
@@ -150,10 +163,13 @@ class Renewals:
         await asyncio.sleep(not_before - now())
         first, is_list, paused = leases[0], len(leases) > 1, self._engine.paused_seconds()
         fields = {"leases": [lease.identity() for lease in leases]} if is_list else first.identity(keep_alive=True)
-        call = Call(self._engine, RENEW, lambda: fields, min(leases, key=lambda lease: lease.ttl).hedge_delay,
+        shortest, began = min(leases, key=lambda lease: lease.ttl), now()
+        call = Call(self._engine, RENEW, lambda: fields, shortest.hedge_delay,
                     report=report, entries=len(leases), validities=lambda: map(RenewedLease.until_margin, needed))
         try:
             response = await call.run()
+            if now() <= began + shortest.hedge_delay and shortest.ttl < _SPARE_TTL:
+                self._keep_spare()
         except Failure as failure:
             if not is_list:
                 first.note(failure)

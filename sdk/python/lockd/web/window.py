@@ -5,9 +5,15 @@ from __future__ import annotations
 
 import asyncio
 import collections
+import math
+import sys
 from collections.abc import Callable
 
+from lockd.core.callbacks import Job
+from lockd.core.clock import now
+
 SIZE = 32
+_START_SECONDS, _START_STAY, _PROMPT_SECONDS, _SMALL_BURST = 30, 5, 0.1, 8
 
 
 class Window:
@@ -20,14 +26,14 @@ class Window:
     """
 
     def __init__(self, size: int | Callable[[], int] = SIZE, seconds: float = 0.25, *, backs_off: bool = True) -> None:
-        self._size, self._seconds, self._backs_off = size, seconds, backs_off
-        self._lanes: dict[object, collections.OrderedDict[object, Callable[[], None]]] = {}  # the next is first
+        self._size, self.seconds, self._backs_off = size, seconds, backs_off
+        self._lanes: dict[object, collections.OrderedDict[object, tuple[Job, float]]] = {}  # the next is first
         self._inside: dict[object, asyncio.TimerHandle] = {}
         self._overdue: set[object] = set()
 
-    def enter(self, key: object, start: Callable[[], None], lane: object = None) -> None:
-        """Call `start` as soon as there is room."""
-        self._lanes.setdefault(lane, collections.OrderedDict())[key] = start
+    def enter(self, key: object, start: Job, lane: object = None, stay: float = 0) -> None:
+        """Call `start` as soon as there is room. `stay` replaces the time after which the request is overdue."""
+        self._lanes.setdefault(lane, collections.OrderedDict())[key] = start, stay
         self._admit()
 
     def hurry(self, key: object) -> None:
@@ -52,8 +58,8 @@ class Window:
             if not (waiting := self._lanes.pop(lane)):
                 continue
             self._lanes[lane] = waiting
-            key, start = waiting.popitem(last=False)
-            seconds = self._seconds * 2 ** (len(self._overdue) // size)
+            key, (start, stay) = waiting.popitem(last=False)
+            seconds = stay or self.seconds * 2 ** (len(self._overdue) // size)
             self._inside[key] = asyncio.get_running_loop().call_later(seconds, self._expire, key)
             start()
 
@@ -62,3 +68,33 @@ class Window:
         if self._backs_off:
             self._overdue.add(key)
         self._admit()
+
+
+class GradualStart(Window):
+    """Adapts the number of a new client's unanswered acquires to the response times. Clients that start together would
+    otherwise repeat thousands of overdue requests, and open a connection for each."""
+
+    def __init__(self) -> None:
+        super().__init__(self._find_size, _START_STAY, backs_off=False)
+        self._limit, self._fastest, self._end = 1, math.inf, math.inf
+
+    async def await_turn(self, key: object, time_limit: float) -> None:
+        """A call that could run out of time here does not wait."""
+        self._end = min(self._end, now() + _START_SECONDS)
+        if now() < self._end and time_limit >= _START_SECONDS + _START_STAY:
+            self.enter(key, (turn := asyncio.Event()).set)
+            await turn.wait()
+
+    def note_response(self, key: object, took: float) -> None:
+        if key in self._inside:
+            if self._fastest == math.inf and (waiting := len(self._lanes.get(None, ()))) < _SMALL_BURST:
+                self._limit += waiting  # so far, these calls would have waited for the connection
+            else:  # a time close to the fastest is due to distance, not load
+                is_prompt = took < _PROMPT_SECONDS or took <= 1.1 * self._fastest < math.inf
+                self._limit = max(1, self._limit + (1 if is_prompt else -1))
+            self._fastest = min(self._fastest, took)
+            self.leave(key)
+
+    def _find_size(self) -> int:
+        """A large burst must also progress over a link on which no response is prompt."""
+        return max(self._limit, len(self._lanes.get(None, ())) // SIZE) if now() < self._end else sys.maxsize
