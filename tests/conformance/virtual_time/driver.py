@@ -69,7 +69,7 @@ def main(end, *jobs):
 
     class Loop(lockd.web.engine.Loop):
         def __init__(self):
-            super().__init__(Selector())
+            asyncio.SelectorEventLoop.__init__(self, Selector())
 
         async def create_connection(self, new_protocol, host, *_, **__):
             global elapsed

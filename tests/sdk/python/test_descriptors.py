@@ -75,7 +75,7 @@ class Waiters(GatewayTest):
 
     def test_a_holder_takes_a_connection_from_the_waiters_if_the_program_leaves_none(self):
         self.enter(self.client.lock(self.name, ttl=LONG_TTL))
-        for waiters in 0, 4:  # the connection is idle, or in a long poll
+        for waiters in 0, 1, 4:  # the first of them borrows the connection of the holders
             self.run_program(f"""
                 with ThreadPoolExecutor(4) as pool, lockd.Client() as client, lockd.Client() as reader:
                     lease = client.acquire_lease(name + "/held", ttl=600)
