@@ -75,9 +75,9 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 			t = c.gateways.after(latest.target)
 		}
 		// A second copy would wait behind the first.
-		if a := latestAt[t]; a != nil && !hasSlot && a.awaitsPlace() {
+		if a := latestAt[t]; a != nil && !hasSlot && a.awaitsPlace() && (a.urgentStay > 0 || !r.endsWithin(2)) {
 			attempts, undelivered, latest, latestFailed = attempts+1, undelivered+1, a, true
-			restartTimer(r.hedgeDelay)
+			restartTimer(r.hedgeDelayAfter(attempts))
 			return
 		}
 		a := &attempt{client: c, ctx: ofAttempts, request: r, route: t.route(poolPath), sent: now(), results: results}

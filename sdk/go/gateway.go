@@ -97,7 +97,7 @@ func (t target) route(path string) *route {
 	}
 	l, found := p.lanes.Load(t.address)
 	if !found {
-		l, _ = p.lanes.LoadOrStore(t.address, &lane{handshakes: newWindow(1)})
+		l, _ = p.lanes.LoadOrStore(t.address, &lane{handshakes: newWindow(1), urgent: newWindow(1)})
 	}
 	return &route{target: t, lane: l.(*lane), pool: p, isBatch: path == pathBatch}
 }

@@ -37,9 +37,9 @@ type pool struct {
 
 // A lane is the part of a pool that leads to one target.
 type lane struct {
-	handshakes   *window      // with one place
-	isConnecting atomic.Bool  // the latest event is the start of a dial
-	answered     atomic.Int64 // when the latest response arrived
+	handshakes, urgent *window      // each with one place; the latter is for renewals at the end of their leases
+	isConnecting       atomic.Bool  // the latest event is the start of a dial
+	answered           atomic.Int64 // when the latest response arrived
 }
 
 type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
@@ -106,7 +106,7 @@ func (p *pool) closeIdle() {
 func detached(dial dialFunc) dialFunc {
 	return func(request context.Context, network, address string) (net.Conn, error) {
 		r := request.Value(routeKey{}).(*route)
-		places := r.handshakes
+		places, stay := r.handshakePlace()
 		if !places.tryEnter() {
 			if r.isLongPoll {
 				return nil, errNoPlace
@@ -115,7 +115,7 @@ func detached(dial dialFunc) dialFunc {
 			places.slots <- struct{}{} // meanwhile, the transport gives the request any connection that becomes idle
 			r.isQueued.Store(false)
 		}
-		leave := places.leaveAfter(r.handshakeStay())
+		leave := places.leaveAfter(stay())
 		if r.waitedUntil.Load() != int64(never) || isClosed(r.callEnded) {
 			leave()
 			return nil, context.Canceled
@@ -135,13 +135,15 @@ func detached(dial dialFunc) dialFunc {
 	}
 }
 
-// handshakeStay is short if only a new connection can lead past a hung gateway, as behind a load balancer.
-func (r *route) handshakeStay() time.Duration {
-	switch {
-	case r.urgentStay > 0:
-		return r.urgentStay
-	case r.hasAlternative:
-		return r.handshakes.stay(4 * handshakeTime)
+// handshakePlace returns the window of a dial. Its stay is short if only another connection can lead past a hung
+// gateway, as behind a load balancer.
+func (r *route) handshakePlace() (places *window, stay func() time.Duration) {
+	if r.urgentStay > 0 {
+		return r.urgent, func() time.Duration { return r.urgentStay }
 	}
-	return r.handshakes.stay(handshakeTime)
+	first := handshakeTime
+	if r.hasAlternative {
+		first *= 4
+	}
+	return r.handshakes, func() time.Duration { return r.handshakes.stay(first) }
 }

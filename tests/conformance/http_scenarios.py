@@ -277,6 +277,22 @@ def hung_handshakes(run):
     complete(holders, "ok")
 
 
+@scenario("renewals", OVER_HTTP)
+def hung_handshakes_at_two_urls(run: Run) -> None:
+    """Both URLs lead to such a load balancer."""
+    relays = [run.enter_context(Relay(run.cluster.gateways[1].port)) for _ in run.languages]
+    holders = [run.start(language, "lock", f"{run.name}/{language}", TTL_MS, NO_LIMIT, "value", 1,
+                         urls=[relay.url, relay.url + "/"]) for language, relay in zip(run.languages, relays)]
+    expect(holders, "ready")
+    expect(holders, "started")
+    await_renewals(run, [holder.name for holder in holders])
+    for relay in relays:
+        relay.freeze(hangs=3)
+    outlast_ttl()
+    finish(holders)
+    complete(holders, "ok")
+
+
 @scenario("connections", OVER_HTTP)
 def last_handshakes(run: Run) -> None:
     """No handshake ends any more. Two leases, which are renewed singly or together, run out."""
