@@ -4,7 +4,8 @@ const {Scope} = require('./cancellation');
 const {now, onTimeout} = require('./clock');
 const {noResponse} = require('./error');
 const {isClientError, isThrottled} = require('./failures');
-const {RENEW, RESPONSE_LENGTH_MAX, endsWithin, failureOf, interpret, malformed, parse, readJson} = require('./gateway');
+const {RENEW, RESPONSE_LENGTH_MAX, failureOf, interpret, malformed, parse, readJson, urgentStayMs} =
+  require('./gateway');
 
 /** @typedef {import('./batcher').Line} Line */
 
@@ -35,7 +36,7 @@ class Batch {
       path: lines.length > 0 ? 'lease/batch' : 'lease/batch?probe=true', type: 'jsonl', renews,
       body: lines.map(line => line.text).join(''), isOngoing: !lines.some(line => line.request.isNew),
       pool: target.gateway.poolForHolders(renews, target.address),
-      turn: this, isUrgent: lines.some(line => endsWithin(line.request, 2)),
+      turn: this, urgentStayMs: lines.map(line => urgentStayMs(line.request)).find(Boolean),
       onSocket: socket => {
         this.socket = socket;
         socket.unref?.(); // the user's agent can supply any stream

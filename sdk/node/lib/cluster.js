@@ -7,6 +7,7 @@ const {Scope, waitFor} = require('./cancellation');
 const {now} = require('./clock');
 const {LockdError, because, printable} = require('./error');
 const {Gateway} = require('./gateway');
+const {GradualStart} = require('./gradual_start');
 const {RecentWaits} = require('./recent_waits');
 const {Reloader} = require('./reloader');
 const {Scheduler} = require('./scheduler');
@@ -64,6 +65,8 @@ class Cluster {
     this.targets = new Targets(createGateways(options, this.reloader));
     this.windows = {acquire: new Window(), renew: new Window(), release: new Window()};
     this.admission = new Admission();
+    this.gradualStart = new GradualStart();
+    this.isLent = false; // an acquire uses the connections of holders
     this.recentWaits = new RecentWaits();
     this.scheduler = new Scheduler(this);
     this.onError = options.onError;

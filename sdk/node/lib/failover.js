@@ -3,9 +3,9 @@
 'use strict';
 const {Scope, waitFor} = require('./cancellation');
 const {at, now, onTimeout} = require('./clock');
-const {noResponse} = require('./error');
+const {LockdError, noResponse} = require('./error');
 const {Failures, isAtLimit, isThrottled, isUnrouted, refusesList} = require('./failures');
-const {RELEASE, RENEW, SHORT_POLL_MS, endsWithin} = require('./gateway');
+const {ACQUIRE, RELEASE, RENEW, SHORT_POLL_MS, endsWithin} = require('./gateway');
 const {isSame} = require('./targets');
 
 /** @typedef {import('./gateway').Response} Response */
@@ -17,6 +17,7 @@ const {isSame} = require('./targets');
  * @property {Target} target
  * @property {import('./batcher').Batcher | undefined} batcher unless the request cannot be batched
  * @property {import('./batcher').Line | undefined} line unless it is a single request
+ * @property {number} sent
  * @property {boolean} overdue
  * @property {import('./pool').Turn} [turn] of a single request
  * @property {boolean} [isSkipped]
@@ -24,10 +25,14 @@ const {isSame} = require('./targets');
 
 const MIN_HEDGE_DELAY_MS = 300;
 const MAX_HEDGE_DELAY_MS = 1000;
+const BUSY_FACTOR = 3; // if no gateway answers a new acquire, they are more likely busy than hung
 const SHORT_LIST_MAX = 100; // early copies of a longer list would add too much load
 
 /** @param {number} ttlMs */
 const hedgeDelayFor = ttlMs => Math.max(MIN_HEDGE_DELAY_MS, Math.min(ttlMs / 10, MAX_HEDGE_DELAY_MS));
+
+/** @param {import('./gateway').Request} request */
+const isShortPoll = ({path, waitMs = 0}) => path === ACQUIRE && waitMs <= SHORT_POLL_MS;
 
 /**
  * The attempts of one request. A slow attempt is not cancelled when the next one starts. The delay between them can
@@ -57,8 +62,14 @@ class Call {
     /** @type {Attempt[]} the single requests that may be waiting for a connection */
     this.singles = [];
     this.scope = new Scope(); // aborted when the call has ended
-    // A renewal that is overtaken continues, because cancelling it would close a connection that the next one needs.
-    this.scopeOfAttempts = request.persistent ? request.scopeOfAttempts ?? parent : this.scope;
+    // An overtaken renewal or short poll continues, because cancelling it would close a connection that is needed.
+    this.scopeOfAttempts = request.persistent ? request.scopeOfAttempts ?? parent :
+      isShortPoll(request) ? cluster.background : this.scope;
+    // A lock is granted on a connection that can renew it, and a renewal waits behind one short poll at most.
+    if (request.path === ACQUIRE && !cluster.isLent && (isShortPoll(request) || cluster.scheduler.renewed.size === 0)) {
+      request.isLent = cluster.isLent = true;
+      this.scope.onAbort(() => cluster.isLent = false);
+    }
     /** @type {(() => void) | undefined} */
     this.cancelTimer = undefined;
     this.forgetParent = parent.onAbort(() => {
@@ -92,11 +103,11 @@ class Call {
   gather() {
     const {cluster, request} = this;
     const target = cluster.targets.first();
-    request.lacksConnection = !target.gateway.forWaiters.hasRoom(target.address ?? target.gateway.host);
+    request.lacksConnection = !target.gateway.poolFor(request).hasRoom(target.address ?? target.gateway.host);
     if (!request.lacksPermit && !request.lacksConnection) return false;
     const batcher = cluster.batcherFor(target);
     const line = batcher.gather(request, this.scope);
-    if (line) this.track({target, batcher, line, overdue: false});
+    if (line) this.track({target, batcher, line, sent: now(), overdue: false});
     request.waitMs = Math.min(request.waitMs ?? 0, SHORT_POLL_MS);
     return line !== undefined;
   }
@@ -113,7 +124,8 @@ class Call {
     const target = latest ? targets.after(latest.target) : targets.first();
     if (this.awaitsConnection(target)) { // the attempt is not sent
       this.attempts++;
-      this.hedge(this.latest = {target, batcher: undefined, line: undefined, overdue: false, isSkipped: true}, now());
+      this.latest = {target, batcher: undefined, line: undefined, sent: now(), overdue: false, isSkipped: true};
+      this.hedge(this.latest);
       return undefined;
     }
     // A long poll would keep the connection of a batch for seconds. A new acquire needs the file's token.
@@ -127,7 +139,7 @@ class Call {
       this.window.enter(() => this.start(true));
       return undefined;
     }
-    return this.track({target, batcher, line, overdue: false});
+    return this.track({target, batcher, line, sent: now(), overdue: false});
   }
 
   /** @param {Attempt} attempt is sent unless it has a line */
@@ -136,7 +148,8 @@ class Call {
     this.request.attempts = (this.request.attempts ?? 0) + 1;
     const {line} = this.latest = attempt;
     if (!line) return this.sendSingle(attempt);
-    this.hedge(attempt, line.queued);
+    this.hedge(attempt);
+    this.scope.onAbort(() => line.batch?.socket && !line.batch.socket.connecting || line.end());
     line.response.then(response => response ? this.succeed(attempt, response) : this.sendAfterRefusal(attempt),
       error => this.fail(attempt, error));
     return undefined;
@@ -151,27 +164,25 @@ class Call {
   awaitsConnection(target) {
     const {request} = this;
     const {gateway, address} = target;
-    if (endsWithin(request, 2)) return false;
     return this.singles.some(other => other.turn?.isWaiting && isSame(other.target, target)) || request.persistent &&
-      gateway.poolFor(request, address).connecting.has(address ?? gateway.host) &&
+      !endsWithin(request, 2) && gateway.poolFor(request, address).connecting.has(address ?? gateway.host) &&
       this.attempts >= this.cluster.targets.all().length;
   }
 
   /**
-   * Resolves when the attempt leaves its window. A renewal does so as soon as another copy has been answered. The
-   * copies that a load balancer has sent to a hung gateway would otherwise delay all other renewals.
+   * Resolves when the attempt leaves its window, at the latest when another copy has been answered. The copies that a
+   * load balancer has sent to a hung gateway would otherwise delay all other requests.
    * @param {Attempt} attempt
    * @returns {Promise<void>}
    */
   sendSingle(attempt) {
-    const exchange = this.exchange(attempt);
-    return this.request.persistent ? waitFor(exchange, Infinity, this.scope) : exchange;
+    return waitFor(this.exchange(attempt), Infinity, this.scope);
   }
 
   /** @param {Attempt} attempt */
   async exchange(attempt) {
     const {target: {gateway, address}, batcher} = attempt;
-    if (!attempt.overdue) this.hedge(attempt, now());
+    if (!attempt.overdue) this.hedge(attempt);
     const turn = attempt.turn = {scope: this.scope, progress: -Infinity};
     this.singles = [...this.singles.filter(other => other.turn?.isWaiting), attempt];
     batcher?.beginAttempt(this.request);
@@ -203,26 +214,32 @@ class Call {
     return isUrgent ? hedgeDelayMs / 5 : hedgeDelayMs;
   }
 
+  firstHedgeDelayMs() {
+    const {request, attempts, cluster} = this;
+    const isBusy = request.isNew && isShortPoll(request) && attempts > 1 && attempts === cluster.targets.all().length;
+    return (request.waitMs ?? 0) + (isBusy ? BUSY_FACTOR : 1) * this.currentHedgeDelayMs();
+  }
+
   /**
    * Starts the next attempt when this one has made no progress for the hedge delay.
    * @param {Attempt} attempt
-   * @param {number} sent
    */
-  hedge(attempt, sent, delayMs = (this.request.waitMs ?? 0) + this.currentHedgeDelayMs()) {
+  hedge(attempt, delayMs = this.firstHedgeDelayMs()) {
     this.cancelTimer = onTimeout(delayMs, () => {
       const {target, line, turn} = attempt;
       const currentMs = this.currentHedgeDelayMs();
       const leftMs = line ? line.progress() + (line.isBacklogged() ? this.hedgeDelayMs : currentMs) - now() :
         (turn?.progress ?? -Infinity) + (this.request.waitMs ?? 0) + currentMs - now();
       if (leftMs > 0) {
-        this.hedge(attempt, sent, Math.min(leftMs, currentMs));
+        this.hedge(attempt, Math.min(leftMs, currentMs));
         return;
       }
       attempt.overdue = true;
-      if (!attempt.isSkipped) this.failures.add(target, noResponse());
+      // An acquire may only be waiting for a handshake, and must not lead the renewals away from their connection.
+      if (!attempt.isSkipped) this.failures.add(target, noResponse(), this.request.path !== ACQUIRE);
       const {gateway, address} = target;
       const pool = line ? line.batch?.message.pool ?? gateway.forHolders : gateway.poolFor(this.request, address);
-      pool.closeIfSilent(sent);
+      pool.overdue = attempt.sent;
       if (this.attempts % this.cluster.targets.all().length === 0 && !this.request.persistent)
         this.hedgeDelayMs = Math.min(2 * this.hedgeDelayMs, MAX_HEDGE_DELAY_MS);
       this.next();
@@ -237,6 +254,7 @@ class Call {
     if (this.scope.aborted) return;
     // The end of a long poll must not bring the client back to a draining gateway that it has left in the meantime.
     this.cluster.targets.noteAnswer(target, overdue || this.attempts > 1);
+    this.request.onResponse?.(now() - response.sent);
     this.resolve(response);
     this.end();
   }
@@ -245,9 +263,10 @@ class Call {
    * @param {Attempt} attempt
    * @param {unknown} error
    */
-  fail({target, overdue}, error) {
+  fail({target, sent, overdue}, error) {
     if (this.scope.aborted) return;
     const {request} = this;
+    if (error instanceof LockdError && error.httpStatus) request.onResponse?.(now() - sent);
     if (request.path === RELEASE && request.attempts && isUnrouted(error)) request.attempts--;
     if (request.isNew && !request.get && isAtLimit(error)) this.atLimit = true;
     const refusal = this.failures.add(target, error);

@@ -108,8 +108,9 @@ class Failures {
    * failure and directs other requests away from the target.
    * @param {import('./targets').Target} target
    * @param {unknown} error
+   * @param {boolean} [avoids] false leaves the other requests at the target
    */
-  add(target, error) {
+  add(target, error, avoids = true) {
     const {cluster, request, misconfigured} = this;
     const {reloader, targets} = cluster;
     const {gateway, address} = target;
@@ -127,7 +128,7 @@ class Failures {
     }
     this.count++;
     gateway.resolver?.noteFailure(request.fields.token !== undefined);
-    targets.avoid(target);
+    if (avoids) targets.avoid(target);
     cluster.report(failure);
     request.onFailure?.(failure, route);
     this.latest.delete(route);

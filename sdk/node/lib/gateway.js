@@ -5,7 +5,7 @@ const http = require('node:http');
 const https = require('node:https');
 const {isIP} = require('node:net');
 const {within} = require('./cancellation');
-const {now} = require('./clock');
+const {now, onTimeout} = require('./clock');
 const {LockdError, noResponse, printable} = require('./error');
 const {pauseForResponse, wasBlockedRecently} = require('./event_loop');
 const {Pool} = require('./pool');
@@ -30,6 +30,7 @@ const RESPONSE_LENGTH_MAX = 64 << 20; // an election lists all of its candidates
  * @property {boolean} [get]
  * @property {boolean} [isLongRunning] of lead() or observe()
  * @property {boolean} [single] never batched
+ * @property {boolean} [isLent] an acquire that uses the connections of holders
  * @property {boolean} [lacksPermit] a long poll is gathered into a batch, or else becomes a short one
  * @property {boolean} [lacksConnection] is set if the same has happened because connections are scarce
  * @property {boolean} [isNew] a read, an observation before its first event, or an acquire without a queue position
@@ -39,6 +40,7 @@ const RESPONSE_LENGTH_MAX = 64 << 20; // an election lists all of its candidates
  * @property {number} [maxBackoffMs]
  * @property {(error: LockdError) => boolean} [isFinal] whether an error from lockd-web ends the call
  * @property {(error: LockdError, route: string) => void} [onFailure] receives each failed attempt
+ * @property {(ms: number) => void} [onResponse] receives the duration of each attempt that gets an HTTP status
  * @property {boolean} [persistent] continue even if all gateways are misconfigured
  * @property {Scope} [scopeOfAttempts] ends the unanswered copies of a persistent request, instead of the call's parent
  * @property {(body: any) => boolean} [isAnswer] rejects a successful response that does not come from lockd-web
@@ -55,13 +57,13 @@ const RESPONSE_LENGTH_MAX = 64 << 20; // an election lists all of its candidates
 /**
  * An encoded request or batch.
  * @typedef {object} Message
- * @property {string} path below /v1/, with the query
- * @property {'get' | 'json' | 'jsonl'} type
+ * @property {string} path below /v1/, with the query; that of a ping is below the URL
+ * @property {'get' | 'json' | 'jsonl' | 'ping'} type
  * @property {string} [body]
  * @property {Pool} pool
  * @property {boolean} renews whether it contains a renewal
  * @property {Turn} turn
- * @property {boolean} isUrgent it renews a lease that is about to end, so it may always connect
+ * @property {number} [urgentStayMs]
  * @property {boolean} isOngoing it contains no new request, so it may use the previous token
  * @property {import('./credential_files').Credentials} [credentials] of its latest copy, if they come from files
  * @property {(socket: import('node:net').Socket) => void} [onSocket]
@@ -112,6 +114,12 @@ function endsWithin({validUntil, hedgeDelayMs = 0}, count) {
   return validUntil !== undefined && validUntil() < now() + count * hedgeDelayMs;
 }
 
+/**
+ * How long the handshake of a renewal keeps its place, for each target, if the lease is about to end.
+ * @param {Request} request
+ */
+const urgentStayMs = request => endsWithin(request, 2) ? Number(request.hedgeDelayMs) / 4 : undefined;
+
 /** @param {number | undefined} httpStatus */
 const isSuccess = httpStatus => httpStatus === 200 || httpStatus === 202;
 
@@ -152,7 +160,7 @@ class Gateway {
     this.url = url.href.replace(/\/+$/, '');
     this.host = url.hostname.replace(/^\[|\]$/g, '');
     this.port = url.port;
-    this.prefix = `${url.pathname.replace(/\/+$/, '')}/v1/`;
+    this.prefix = url.pathname.replace(/\/+$/, '');
     this.authority = url.host;
     this.reloader = reloader;
     this.protocol = url.protocol === 'https:' ? https : http;
@@ -167,6 +175,7 @@ class Gateway {
     this.forHolders = new Pool(this.protocol, options);
     /** @type {Map<string | undefined, import('./batcher').Batcher>} by address */
     this.batchers = new Map();
+    this.countTargets = () => 1; // of the client; Targets sets it
     this.hasAnswered = false; // the URL has led to lockd-web at least once
     this.nextFallback = -Infinity; // after a refusal of the previous token
     this.useTls(reloader.current.secureContext);
@@ -181,8 +190,9 @@ class Gateway {
    * @param {Request} request
    * @param {string} [address]
    */
-  poolFor({path}, address) {
-    return path === RENEW || path === RELEASE ? this.poolForHolders(path === RENEW, address) : this.forWaiters;
+  poolFor({path, isLent}, address) {
+    return path === RENEW || path === RELEASE || isLent ?
+      this.poolForHolders(path === RENEW, address) : this.forWaiters;
   }
 
   /**
@@ -207,7 +217,7 @@ class Gateway {
     return {
       path: get ? `${path}?${toQuery(fields)}` : path, type: get ? 'get' : 'json',
       body: get ? undefined : bodyOf(request), pool: this.poolFor(request, address), renews: path === RENEW, turn,
-      isOngoing: !request.isNew, isUrgent: endsWithin(request, 2),
+      isOngoing: !request.isNew, urgentStayMs: urgentStayMs(request),
     };
   }
 
@@ -220,8 +230,9 @@ class Gateway {
    */
   exchange(message, address, scope) {
     const host = address ?? this.host;
-    const attempt = () => message.pool.enter(host, message, scope, () => this.exchangeOnce(message, host, scope));
-    if (!this.reloader.usesFiles) return attempt();
+    const attempt = () =>
+      message.pool.enter(host, message, this.countTargets(), scope, () => this.exchangeOnce(message, host, scope));
+    if (!this.reloader.usesFiles || message.type === 'ping') return attempt();
     return this.reloader.send(message, async () => {
       const response = await attempt();
       // The lines of a refused batch are sent singly, which shows whether the token is the cause.
@@ -237,21 +248,21 @@ class Gateway {
    * @param {Scope} scope
    * @returns {Promise<http.IncomingMessage>}
    */
-  exchangeOnce({path, type, body, pool, renews, onSocket, credentials}, host, scope) {
+  exchangeOnce({path, type, body, pool, renews, turn, onSocket, credentials}, host, scope) {
     const {bearerToken} = credentials ?? this.reloader.current;
     /** @type {http.OutgoingHttpHeaders} an agent verifies the name in Host, also if it connects to an address */
     const headers = {Host: this.authority};
     // The header carries the token's bytes in UTF-8, as in the user file.
-    if (bearerToken) headers.Authorization = `Bearer ${Buffer.from(bearerToken).toString('latin1')}`;
-    if (type !== 'get') headers['Content-Type'] = `application/${type}`;
+    if (bearerToken && type !== 'ping') headers.Authorization = `Bearer ${Buffer.from(bearerToken).toString('latin1')}`;
+    if (body !== undefined) headers['Content-Type'] = `application/${type}`;
     return new Promise((resolve, reject) => {
       scope.throwIfAborted();
       const outgoing = this.protocol.request({
         agent: this.agent ?? pool.agent,
         host,
         port: this.port,
-        method: type === 'get' ? 'GET' : 'POST',
-        path: this.prefix + path,
+        method: body === undefined ? 'GET' : 'POST',
+        path: `${this.prefix}/${type === 'ping' ? '' : 'v1/'}${path}`,
         headers,
       });
       if (!outgoing.reusedSocket) outgoing.on('socket', socket => pool.noteSocket(socket, host));
@@ -259,11 +270,15 @@ class Gateway {
       // The request is written right after this event.
       if (renews && outgoing.reusedSocket && wasBlockedRecently())
         outgoing.on('socket', () => process.nextTick(pauseForResponse));
-      const forget = scope.onAbort(() => {
+      // A copy that outlasts its call must not keep the process alive. Without a connection, it is dropped.
+      const forgetCall = turn.scope.onAbort(() =>
+        outgoing.socket && !outgoing.socket.connecting ? outgoing.socket.unref?.() : scope.abort());
+      const forgetScope = scope.onAbort(() => {
         // A request that waits for a connection of the user's agent would report its end only when it gets one.
         reject(noResponse());
         outgoing.destroy();
       });
+      const forget = () => [forgetCall, forgetScope].forEach(cancel => cancel());
       outgoing.on('error', reject).on('close', forget).on('response', response => {
         pool.noteAnswer(host);
         resolve(response.setEncoding('utf8').on('end', forget));
@@ -296,7 +311,8 @@ class Gateway {
    * @returns {Promise<Response>}
    */
   send(request, address, scope, turn) {
-    return within([scope], (request.waitMs ?? 0) + ATTEMPT_TIMEOUT_MS, async limited => {
+    return within([scope], Infinity, async limited => {
+      limited.onAbort(onTimeout((request.waitMs ?? 0) + ATTEMPT_TIMEOUT_MS, () => limited.abort(), {ref: false}));
       const sent = now();
       const message = this.encode(request, address, turn);
       const response = await this.exchange(message, address, limited);
@@ -306,6 +322,17 @@ class Gateway {
       this.reloader.noteAccepted(message);
       return {body, sent: Math.max(sent, turn.progress)}; // no copy was sent during a wait for a connection
     });
+  }
+
+  /**
+   * Opens a connection for holders, or keeps it open. Sends no token.
+   * @param {string | undefined} address
+   * @param {Scope[]} scopes
+   */
+  ping(address, scopes) {
+    return within(scopes, ATTEMPT_TIMEOUT_MS, scope => this.exchange({
+      path: 'readyz', type: 'ping', pool: this.forHolders, renews: false, isOngoing: true, turn: {scope, progress: 0},
+    }, address, scope).then(readJson));
   }
 
   closeIdleConnections() {
@@ -328,3 +355,4 @@ exports.interpret = interpret;
 exports.malformed = malformed;
 exports.parse = parse;
 exports.readJson = readJson;
+exports.urgentStayMs = urgentStayMs;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 'use strict';
 const {Scope} = require('./cancellation');
-const {now} = require('./clock');
+const {at, now} = require('./clock');
 const {noResponse} = require('./error');
 const {Window} = require('./window');
 
@@ -9,8 +9,10 @@ const IDLE_TIMEOUT_MS = 30000; // lockd-web closes idle connections after 45 s
 // After a change of the TLS files, connections are replaced over this time. The handshakes of all waiters at once would
 // delay the renewals.
 const MIGRATION_MS = 20000;
-const HANDSHAKES_MAX = 2; // in progress at one target
-const HANDSHAKE_MS = 1000; // a handshake may be at a hung gateway, so it then gives up its place
+// A target has one place for handshakes. The time in it is short if only a new connection can lead past a hung gateway.
+const HANDSHAKE_MS = 1000;
+const HANDSHAKE_WITH_ALTERNATIVE_MS = 4000;
+const SLOW_HANDSHAKE_MS = 500; // a slower one keeps the place for twice its time again, within that limit
 
 /** @typedef {import('node:net').Socket} Socket */
 
@@ -42,14 +44,14 @@ class Pool {
     this.createConnection = this.agent.createConnection.bind(agent);
     if (this.agent.protocol === 'https:') this.agent.createConnection = /** @type {any} */ (this.connect.bind(this));
     this.answered = -Infinity; // when the latest response arrived
+    this.overdue = -Infinity; // when the latest overdue request was sent, until the next request begins
     /** @type {Set<string>} the hosts of the targets whose latest event is the start of a connection */
     this.connecting = new Set();
   }
 
   /** @param {string} host */
   stateOf(host) {
-    const state = this.targets.get(host) ??
-      {places: new Window(HANDSHAKES_MAX, HANDSHAKE_MS), turns: new Set(), spares: new Set()};
+    const state = this.targets.get(host) ?? {places: new Window(1), turns: new Set(), spares: new Set()};
     this.targets.set(host, state);
     return state;
   }
@@ -62,15 +64,22 @@ class Pool {
 
   /**
    * Calls start(), which makes one request, when that can use an idle connection or begin a handshake.
+   *
+   * It first closes the idle connections if there has been no response since an overdue request, because a network
+   * fault may have broken them all. A gateway that is merely busy has had time to answer, and keeps its connections.
    * @param {string} host
    * @param {import('./gateway').Message} message
+   * @param {number} targetCount of the client
    * @param {Scope} scope
    * @param {() => Promise<import('node:http').IncomingMessage>} start
    * @returns {Promise<import('node:http').IncomingMessage>}
    */
-  enter(host, {turn, isUrgent, onSocket}, scope, start) {
+  enter(host, {turn, urgentStayMs = 0, onSocket}, targetCount, scope, start) {
+    if (this.overdue > this.answered) this.closeIdle();
+    this.overdue = -Infinity;
     const {places, turns} = this.stateOf(host);
-    const wait = isUrgent || this.hasRoom(host) ? undefined : new Scope([scope, turn.scope]);
+    places.stayMs = targetCount > 1 ? HANDSHAKE_WITH_ALTERNATIVE_MS : HANDSHAKE_MS;
+    const wait = this.hasRoom(host) ? undefined : new Scope([scope, turn.scope]);
     return new Promise((resolve, reject) => {
       const send = () => {
         wait?.abort();
@@ -78,6 +87,7 @@ class Pool {
         resolve(start());
         return this.latest.handshake;
       };
+      send.stayMs = urgentStayMs * targetCount;
       if (!wait) return places.admit(send);
       places.queue.add(send);
       turns.add(turn);
@@ -104,8 +114,13 @@ class Pool {
     onSocket?.(socket);
     // A socket that is connecting keeps the process alive in spite of unref(). It has cost the gateway nothing yet.
     const forget = scope.onAbort(() => socket.connecting ? socket.destroy() : socket.unref());
-    this.latest.handshake = new Promise(end => socket.once('secureConnect', end).once('close', end)).then(forget);
+    const began = now();
     let isEstablished = false;
+    this.latest.handshake = new Promise(end => socket.once('secureConnect', end).once('close', end)).then(async () => {
+      forget();
+      if (isEstablished && now() > began + SLOW_HANDSHAKE_MS)
+        await new Promise(end => at(now() + 2 * (now() - began), () => end(undefined), {ref: false}));
+    });
     socket.on('timeout', () => (!isEstablished || spares.has(socket)) && socket.destroy());
     socket.on('error', callback).once('close', () => spares.delete(socket)).once('secureConnect', () => {
       isEstablished = true;
@@ -183,15 +198,6 @@ class Pool {
 
   closeIdle() {
     for (const socket of this.idle()) socket?.destroy();
-  }
-
-  /**
-   * Closes the idle connections unless a response has arrived since the time. A network fault may have broken all of
-   * them, but those of a gateway that is merely busy must stay, because new ones would add to its load.
-   * @param {number} since
-   */
-  closeIfSilent(since) {
-    if (this.answered < since) this.closeIdle();
   }
 }
 

@@ -56,7 +56,7 @@ class Scheduler {
     this.watched = new Set();
     /** @type {Set<Entry>} these keep the process alive */
     this.renewed = new Set();
-    this.attempts = new Scope(); // ends the unanswered copies of lists when no lease is renewed any more
+    this.attempts = new Scope(); // ends copies of lists, and a ping, when no lease is renewed any more
     this.wakeUp = Infinity;
     this.cancelTimer = () => {};
     this.totalPauseMs = 0;
@@ -165,7 +165,7 @@ class Scheduler {
   async renewAlone(entry, due) {
     try {
       this.schedule(entry, await entry.renewAlone(policyFor([entry], 409)));
-      if (now() > due + hedgeDelayFor(entry.ttlMs)) this.cluster.admission.noteLateRenewal();
+      this.noteRenewed(due, entry.ttlMs);
     } catch (error) {
       if (statusOf(error) === 'RECALLED' || statusOf(error) === 'NOT_HOLDER') this.stopRenewing(entry);
       else this.schedule(entry, now());
@@ -205,10 +205,20 @@ class Scheduler {
       entry.extend({body: {lease_ms: results[i]}, sent});
       this.schedule(entry, sent);
     });
-    if (now() > due + policy.hedgeDelayMs && Math.max(...results) > 0) this.cluster.admission.noteLateRenewal();
+    if (Math.max(...results) > 0) this.noteRenewed(due, Math.min(...list.map(entry => entry.ttlMs)));
     const unanswered = list.filter((_, i) => results[i] < 0);
     if (unanswered.length > 0 && now() < sent + RELIST_MS) await sleep(sent + RELIST_MS - now(), this.attempts);
     this.renew(unanswered, due);
+  }
+
+  /**
+   * @param {number} due
+   * @param {number} ttlMs
+   */
+  noteRenewed(due, ttlMs) {
+    const {admission, background, targets} = this.cluster;
+    if (now() > due + hedgeDelayFor(ttlMs)) admission.noteLateRenewal();
+    else if (this.renewed.size > 0) targets.keepSpare(ttlMs, [this.attempts, background]);
   }
 }
 

@@ -1,5 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 'use strict';
+const {isIP} = require('node:net');
+const {now} = require('./clock');
+
+const SPARE_INTERVAL_MS = 20000;
+const SPARE_TTL_MS = 50000; // with this TTL, renewals are too rare to keep a connection, and leave time for a handshake
 
 /** @typedef {import('./gateway').Gateway} Gateway */
 /** @typedef {{gateway: Gateway, address?: string}} Target a gateway's URL, or one of the addresses of its DNS name */
@@ -14,6 +19,8 @@ class Targets {
     this.gateways = gateways;
     /** @type {Target} of the next request */
     this.preferred = {gateway: gateways[0]};
+    this.spareDue = -Infinity;
+    for (const gateway of gateways) gateway.countTargets = () => this.all().length;
   }
 
   /**
@@ -50,6 +57,23 @@ class Targets {
     if (prefer) this.preferred = target;
     target.gateway.hasAnswered = true;
     target.gateway.resolver?.noteAnswer();
+  }
+
+  /**
+   * Keeps a connection to the gateway that would get the renewals next, so that a crash needs no handshake.
+   * @param {number} ttlMs of a lease that has been renewed in time
+   * @param {import('./cancellation').Scope[]} scopes
+   */
+  keepSpare(ttlMs, scopes) {
+    if (ttlMs >= SPARE_TTL_MS) return;
+    // The random time spreads the handshakes of clients that have started together.
+    if (now() > this.spareDue + SPARE_INTERVAL_MS) this.spareDue = now() + Math.random() * SPARE_INTERVAL_MS;
+    if (now() < this.spareDue) return;
+    this.spareDue = now() + SPARE_INTERVAL_MS;
+    const used = this.first();
+    const {gateway, address} = this.after(used);
+    const isOther = gateway !== used.gateway || address && isIP(address) === gateway.resolver?.addresses[0].family;
+    if (isOther && gateway.url.startsWith('https:')) gateway.ping(address, scopes).catch(() => {});
   }
 
   /**

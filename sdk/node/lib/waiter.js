@@ -123,15 +123,16 @@ class Waiter {
   async poll(scope) {
     this.id = randomUUID();
     this.mayBeQueued = this.mayArrive = false;
-    const {admission, recentWaits} = this.cluster;
+    const {admission, gradualStart, recentWaits} = this.cluster;
     const began = now();
     // The later polls leave time for a failover before the queue position expires.
     const longPollMs = Math.min(this.expectedTtlMs, QUEUE_TTL_MS) / 3;
     let pollMs = recentWaits.takeFirstPollMs(this.name);
     if (pollMs > SHORT_POLL_MS && !this.permit.request()) pollMs = SHORT_POLL_MS;
     // A long poll would keep its place in the admission for as long as it waits.
-    const leaveAdmission = this.limitPoll(pollMs) > SHORT_POLL_MS ? () => {} :
-      admission.tryEnter() ?? await admission.wait(this.name, scope);
+    const isLong = this.limitPoll(pollMs) > SHORT_POLL_MS;
+    const leaveStart = isLong ? () => {} : await gradualStart.enter(this.callEnd, scope);
+    const leaveAdmission = isLong ? () => {} : admission.tryEnter() ?? await admission.wait(this.name, scope);
     let warning = ''; // why the wait may be long
     let lateToken = ''; // of the previous response, if its grant was too late to be used
     for (let single = false, lacksPermit = false; ; pollMs = longPollMs, lacksPermit = !this.permit.request()) {
@@ -139,7 +140,7 @@ class Waiter {
       const waitMs = this.limitPoll(single ? SHORT_POLL_MS : pollMs);
       let response;
       try {
-        response = await this.send({waitMs, single, lacksPermit}, scope);
+        response = await this.send({waitMs, single, lacksPermit, onResponse: leaveStart}, scope);
       } finally {
         leaveAdmission();
       }
@@ -191,7 +192,7 @@ class Waiter {
   }
 
   /**
-   * @param {{waitMs: number, single: boolean, lacksPermit: boolean}} poll
+   * @param {{waitMs: number, single: boolean, lacksPermit: boolean, onResponse: (ms: number) => void}} poll
    * @param {Scope} scope
    */
   async send(poll, scope) {

@@ -3,7 +3,7 @@
 const {onTimeout} = require('./clock');
 const {WINDOW_SIZE} = require('./descriptors');
 
-/** @typedef {() => Promise<unknown> | undefined} Send sends a request, unless it is batched or no longer needed */
+/** @typedef {{(): Promise<unknown> | undefined, stayMs?: number}} Send sends a request, unless batched or unneeded */
 
 /**
  * Limits the unanswered requests of one kind, so that a burst reuses a few connections instead of opening one for each
@@ -40,7 +40,7 @@ class Window {
       if (this.queue.size > 0) process.nextTick(() => this.admitQueued());
     };
     // If requests are overdue because this host is overloaded, further handshakes would only add to the load.
-    const cancelTimer = onTimeout(this.stayMs * 2 ** Math.floor(this.overdue / this.size), () => {
+    const cancelTimer = onTimeout(send.stayMs || this.stayMs * 2 ** Math.floor(this.overdue / this.size), () => {
       isOverdue = true;
       this.overdue++;
       leave();

@@ -4,6 +4,7 @@
 const {EventEmitter} = require('node:events');
 const {readSync, writeSync} = require('node:fs');
 const http = require('node:http');
+const https = require('node:https');
 const {performance} = require('node:perf_hooks');
 const {PassThrough} = require('node:stream');
 const promises = require('node:timers/promises');
@@ -37,13 +38,14 @@ function ask(...event) {
   return answer.slice(0, -1);
 }
 
-http.request = ({path}) => {
-  const outgoing = new EventEmitter();
+http.request = https.request = ({host, path}) => {
+  const outgoing = Object.assign(new EventEmitter(), {socket: {}});
   const response = new PassThrough().on('error', () => {});
   outgoing.destroy = () => response.destroy(new Error('aborted'));
   outgoing.end = async (body = '') => {
     const [[at, status], ...lines] =
-      ask('request', path.split('?')[0], body.replaceAll('\n', '\t')).split('\t').map(step => step.split(/ (.*)/));
+      ask('request', host + path.split('?')[0], body.replaceAll('\n', '\t'))
+        .split('\t').map(step => step.split(/ (.*)/));
     await sleep(at - time);
     if (response.destroyed) return;
     const code = {reset: 'ECONNRESET', certificate: 'DEPTH_ZERO_SELF_SIGNED_CERT'}[status];
@@ -60,7 +62,7 @@ http.request = ({path}) => {
 
 async function main(end, ...jobs) {
   const {Client} = require('../../../sdk/node');
-  const client = new Client({onError() {}});
+  const client = new Client({gateways: process.env.URLS?.split(','), onError() {}});
   jobs.forEach(async (times, i) => {
     const [start, finish, name = String(i)] = times.split(':');
     await sleep(start - time);

@@ -54,9 +54,9 @@ test('a handshake outlasts its request, and its connection serves the next one',
   const client = connectWithTls({gateways: [url], tls: {ca, cert, key}});
   const controller = new AbortController();
   const reads = Promise.allSettled(Array.from({length: 20}, () => client.leader('free', {signal: controller.signal})));
-  assert.equal(mock.callCount(), 2);
+  assert.equal(mock.callCount(), 1);
   const sockets = mock.calls.map(call => call.result);
-  await eventually(() => held.length >= 2 && !sockets.some(socket => socket.connecting));
+  await eventually(() => held.length >= 1 && !sockets.some(socket => socket.connecting));
   controller.abort();
   await reads;
   const count = mock.callCount();
