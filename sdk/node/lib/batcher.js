@@ -6,7 +6,7 @@ const {WINDOW_SIZE} = require('./descriptors');
 const {statusOf} = require('./error');
 const {wasJustBlocked} = require('./event_loop');
 const {isThrottled} = require('./failures');
-const {ATTEMPT_TIMEOUT_MS, RENEW, SHORT_POLL_MS, bodyOf} = require('./gateway');
+const {ATTEMPT_TIMEOUT_MS, RENEW, SHORT_POLL_MS, bodyOf, urgentStayMs} = require('./gateway');
 
 /** @typedef {import('./cancellation').Scope} Scope */
 /** @typedef {import('./gateway').Request} Request */
@@ -160,7 +160,8 @@ class Batcher {
     if (this.load < LONE_LOAD_MAX && now() >= Math.max(this.busyUntil, this.throttled + THROTTLE_MS) || scope.aborted)
       return undefined;
     if (!this.streams) {
-      if (now() >= this.nextProbe) this.startProbe();
+      // The handshake of a probe would keep the place that an urgent renewal needs.
+      if (now() >= this.nextProbe && !urgentStayMs(request)) this.startProbe();
       return undefined;
     }
     if (this.isFailing && now() >= this.nextTrial) {

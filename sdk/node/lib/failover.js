@@ -121,7 +121,7 @@ class Call {
     if (this.scope.aborted) return undefined;
     const {cluster, request, latest} = this;
     const {targets} = cluster;
-    const target = latest ? targets.after(latest.target) : targets.first();
+    const target = latest ? targets.after(latest.target, request.path === RENEW) : targets.first();
     if (this.awaitsConnection(target)) { // the attempt is not sent
       this.attempts++;
       this.latest = {target, batcher: undefined, line: undefined, sent: now(), overdue: false, isSkipped: true};

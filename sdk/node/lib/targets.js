@@ -43,10 +43,14 @@ class Targets {
     return this.preferred;
   }
 
-  /** @param {Target} target */
-  after(target) {
+  /**
+   * @param {Target} target
+   * @param {boolean} [renews] a renewal skips the URL after its first address, to which the URL would lead again
+   */
+  after(target, renews) {
     const all = this.all();
-    return all[(all.findIndex(other => isSame(other, target)) + 1) % all.length];
+    const next = (all.findIndex(other => isSame(other, target)) + 1) % all.length;
+    return all[renews && next === 0 && target.address && target.gateway === all[0].gateway ? 1 : next];
   }
 
   /**
@@ -71,7 +75,7 @@ class Targets {
     if (now() < this.spareDue) return;
     this.spareDue = now() + SPARE_INTERVAL_MS;
     const used = this.first();
-    const {gateway, address} = this.after(used);
+    const {gateway, address} = this.after(used, true);
     const isOther = gateway !== used.gateway || address && isIP(address) === gateway.resolver?.addresses[0].family;
     if (isOther && gateway.url.startsWith('https:')) gateway.ping(address, scopes).catch(() => {});
   }

@@ -68,6 +68,33 @@ test('a handshake outlasts its request, and its connection serves the next one',
   assert(sockets.every(socket => socket.destroyed));
 });
 
+test('a spare connection carries no token, and follows the addresses of a name', async t => {
+  const hosts = ['127.0.0.1', '127.0.0.2'];
+  t.mock.method(Math, 'random', () => 0); // the first spare request follows the first renewal
+  t.mock.method(dns, 'lookup', (name, options, callback) =>
+    setImmediate(callback, null, hosts.map(address => ({address, family: 4}))));
+  const requests = [];
+  let fails = () => requests.length <= 2; // the lock is granted through the last target, after the URL and an address
+  t.mock.method(https, 'request', options => {
+    requests.push(options);
+    const outgoing = http.request({...options, agent: false, host: '127.0.0.1'});
+    if (fails(options.host)) outgoing.destroy(new Error('crashed'));
+    return outgoing;
+  });
+  const client = connect({gateways: [`https://localhost:${port}`]});
+  await client.withLock('spare', async () => {
+    const used = requests.at(-1).host;
+    await eventually(() => requests.some(({path}) => path === '/readyz'));
+    const spare = requests.find(({path}) => path === '/readyz');
+    assert.deepEqual([spare.host, spare.headers.Authorization], [hosts.find(host => host !== used), undefined]);
+    const count = requests.length;
+    fails = host => host === used;
+    await eventually(() => requests.length >= count + 2);
+    assert.deepEqual(requests.slice(count, count + 2).map(({host}) => host), [used, spare.host]);
+    assert.equal(requests[count + 1].agent, spare.agent);
+  });
+});
+
 test('a new connection does not need the thread pool', async () => {
   const lease = await connect({gateways: [`http://localhost:${port}`]}).acquire('pool', {ttlMs: DAY_MS});
   execFileSync('mkfifo', ['fifo']);
