@@ -35,7 +35,8 @@ final class VirtualDriver extends HttpClient {
             error.printStackTrace();
             System.exit(1);
         });
-        LockdClient client = LockdClient.builder("http://127.0.0.1").sslContext(SSLContext.getInstance("TLS"))
+        String[] urls = System.getenv().getOrDefault("URLS", "http://127.0.0.1").split(",");
+        LockdClient client = LockdClient.builder(urls).sslContext(SSLContext.getInstance("TLS"))
                 .httpClient(builder -> new VirtualDriver()).onError(error -> { }).build();
         for (int i = 1; i < arguments.length; i++) {
             String name = String.valueOf(i - 1);
@@ -79,7 +80,7 @@ final class VirtualDriver extends HttpClient {
 
     @Override
     public <T> HttpResponse<T> send(HttpRequest request, HttpResponse.BodyHandler<T> handler) throws IOException {
-        StringBuilder event = new StringBuilder("request " + request.uri().getPath() + " ");
+        StringBuilder event = new StringBuilder("request " + request.uri().getHost() + request.uri().getPath() + " ");
         HttpRequest.BodyPublisher content = request.bodyPublisher().orElse(HttpRequest.BodyPublishers.noBody());
         content.subscribe(implement(Flow.Subscriber.class, (method, arguments) -> {
             if (method.equals("onSubscribe")) {

@@ -11,30 +11,36 @@ import java.util.concurrent.Future;
 final class Attempt {
     /** How long an attempt may last beyond its own wait. */
     static final long TIMEOUT_MS = 10_000;
-    private static final long HANDSHAKE_MS = 1000; // after which another may start, because the gateway may be hung
+    private static final long SLOW_HANDSHAKE_MS = 500;
 
     final Target target;
     final Request request;
     final long startedMs = Time.now();
     final int credentialsVersion; // the request has these credentials or later ones
     final Call call;
+    final Window handshakes;
     Credentials.Token token; // null until the attempt is sent
-    Runnable onConnection = () -> { }; // runs on any thread
+    final Runnable onConnection = () -> Threads.LOOP.execute(this::noteConnection); // runs on any thread
+    long connectedMs = startedMs;
     byte[] line; // null unless the batcher has taken the attempt
     Batch batch; // null until the batcher has sent it
     boolean failed; // the call has reported it, and has scheduled the next one
     boolean ended;
 
+    private final Pool singles;
     private int load; // its part of the batcher's load
     private CompletableFuture<Reply> single; // or null
     private Window.Slot slot; // of the single request
-    private Window.Slot place; // for its handshake
+    private Window.Slot place; // for its handshake, or null
+    private long placedMs; // when it got that place
     private long behindOthersMs; // until when it has waited for that place while the target was answering
 
     Attempt(Call call, Target target, Request request) {
         this.call = call;
         this.target = target;
         this.request = request;
+        this.handshakes = target.handshakesFor(call.usesHolderPool());
+        this.singles = target.gateway().poolFor(call.usesHolderPool());
         this.credentialsVersion = target.gateway().credentials.version.get();
     }
 
@@ -54,25 +60,28 @@ final class Attempt {
         return addsLoad;
     }
 
-    void sendSingle(Window.Slot admitted, boolean mayAlwaysConnect) {
+    void sendSingle(Window.Slot admitted) {
         slot = admitted;
         if (countIf(request.canBeBatched())) {
             target.batcher.noteSingleSent();
         }
         slot.expireWithBackoff(Window.STAY_MS);
-        place = (mayAlwaysConnect ? new Window(1) : target.handshakesFor(request)).newSlot();
+        if (singles.discardIfSilent(target)) {
+            handshakes.noteResult(false);
+        }
+        place = handshakes.newSlot();
         place.enter(this::send);
     }
 
     private void send() {
         behindOthersMs = progressMs();
+        placedMs = Time.now();
         if (place.isAdmitted()) {
-            place.expireWithBackoff(HANDSHAKE_MS);
-            onConnection = () -> Threads.LOOP.execute(place::leave);
+            call.limitHandshake(place);
         }
         token = target.gateway().credentials.tokenFor(target.gateway(), call.continues, true);
         single = request.isLongPoll() && target.gateway().hasJdkClient ? LongPoll.start(this)
-                : target.gateway().send(target, request, token, BodyHandlers.ofString(UTF_8), onConnection);
+                : target.gateway().send(singles, target, request, token, BodyHandlers.ofString(UTF_8), onConnection);
         Future<?> timeout = Threads.after(request.waitMs() + TIMEOUT_MS, () -> {
             single.cancel(true);
             conclude(null); // an error may have lost the action below
@@ -80,13 +89,23 @@ final class Attempt {
         });
         single.whenComplete((reply, cancelled) -> Threads.LOOP.execute(() -> {
             timeout.cancel(false);
-            target.handshakesFor(request).noteResult(reply != null && reply.code() != 0);
+            handshakes.noteResult(reply != null && reply.code() != 0);
             if (reply != null && request.canBeBatched()) {
                 target.batcher.noteSingle(reply);
             }
             conclude(reply);
             slot.leave();
         }));
+    }
+
+    /** A slow handshake shows that the gateway is busy, so it keeps its place for twice its time again. */
+    private void noteConnection() {
+        connectedMs = Time.now();
+        if (place != null) {
+            long tookMs = connectedMs - placedMs;
+            Threads.after(tookMs > SLOW_HANDSHAKE_MS ? 2 * tookMs : 0, place::leave);
+            place = null;
+        }
     }
 
     /** Passes the first result to the call. It is null after a timeout, which the call has usually reported. */
@@ -141,11 +160,11 @@ final class Attempt {
             return Math.max(startedMs, target.batcher.acknowledgedMs);
         }
         return batch != null ? batch.progressMs
-                : Math.max(startedMs, awaitsPlace() ? target.handshakesFor(request).answeredMs : behindOthersMs);
+                : Math.max(startedMs, awaitsPlace() ? handshakes.answeredMs : behindOthersMs);
     }
 
     Pool pool() {
-        return line != null ? target.gateway().forBatches : target.gateway().poolFor(request);
+        return line != null ? target.gateway().forBatches : singles;
     }
 
     private boolean end() {

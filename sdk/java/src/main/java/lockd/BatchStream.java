@@ -44,6 +44,7 @@ final class BatchStream implements BodySubscriber<String> {
     }
 
     void send(String query, Credentials.Token token, byte[] body) {
+        target.gateway().forBatches.discardIfSilent(target);
         work = Threads.WORKERS.submit(() -> exchange(query, token, body));
     }
 

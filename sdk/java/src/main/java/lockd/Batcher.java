@@ -70,7 +70,7 @@ final class Batcher {
         if (load < LONE_LOAD_MAX && attempt.startedMs >= Math.max(busyUntilMs, throttledMs + THROTTLE_MS)) {
             return false;
         }
-        if (!probe.allowsBatches() || failing && Time.now() >= nextTrialMs) {
+        if (!probe.allowsBatches(attempt) || failing && Time.now() >= nextTrialMs) {
             return false;
         }
         byte[] line = attempt.request.toLine();
@@ -89,7 +89,7 @@ final class Batcher {
     boolean gather(Attempt attempt) {
         Request delayed = attempt.request.waitingAtMost(attempt.request.waitMs() - GATHER_MS);
         byte[] line = delayed.toLine();
-        if (!probe.allowsBatches() || failing || !delayed.isLongPoll() || line.length > LINE_BYTES_MAX) {
+        if (!probe.allowsBatches(attempt) || failing || !delayed.isLongPoll() || line.length > LINE_BYTES_MAX) {
             return false;
         }
         attempt.line = line;
@@ -181,7 +181,7 @@ final class Batcher {
         ByteArrayOutputStream body = new ByteArrayOutputStream();
         while (!queue.isEmpty() && attempts.size() < LINES_MAX && body.size() + queue.peek().line.length <= BYTES_MAX) {
             Attempt attempt = queue.remove();
-            if (!probe.allowsBatches()) {
+            if (!probe.allowsBatches(attempt)) {
                 attempt.takeBack();
             } else if (!attempt.ended) {
                 attempts.add(attempt);

@@ -21,7 +21,9 @@ import java.util.concurrent.atomic.AtomicInteger;
 final class Call {
     private static final long CHECK_INTERVAL_MS = 1000;
     private static final int SHORT_LIST_MAX = 100; // early copies of a longer list would be a considerable load
+    private static final int BUSY_FACTOR = 3; // if no gateway answers, they are more likely busy than hung
 
+    final Gateways gateways;
     /** The answer, or the last failure with the code 0. */
     final CompletableFuture<Reply> result = new CompletableFuture<>();
     final Failures failures;
@@ -30,7 +32,6 @@ final class Call {
     volatile long finishedMs = Time.FOREVER_MS;
     boolean continues; // it serves a lease, or a waiter that may be queued
 
-    private final Gateways gateways;
     private final boolean isRenewal;
     private final List<Attempt> unanswered = new ArrayList<>(1);
     private final AtomicBoolean awaitsAdmission = new AtomicBoolean();
@@ -49,6 +50,7 @@ final class Call {
     private Attempt latest; // or null, like the following fields
     private Attempt previous;
     private Window.Slot slot; // for which the next attempt waits
+    private Window.Slot turn; // in the gradual start
     private Runnable leaveAdmission;
     private Runnable leaveRetry;
     private Future<?> timer; // of the next attempt
@@ -132,6 +134,12 @@ final class Call {
         if (result.isDone()) {
             return;
         }
+        if (turn != null && turn.isAdmitted() && reply.isResponse()) {
+            gateways.start.noteResponse(Time.now() - attempt.connectedMs);
+            if (!request.isAnsweredBy(reply)) {
+                turn.leave(); // otherwise finish() first returns the borrowed connections
+            }
+        }
         if (request.isAnsweredBy(reply)) {
             gateways.prefer(attempt.target, attempt.startedMs);
             finish(reply, attempts - undelivered > 1);
@@ -197,15 +205,42 @@ final class Call {
         stopWaiting();
         limit = Threads.after(endMs - begunMs, this::giveUp);
         if (!needsAdmission) {
-            attempt();
+            attemptFirst();
             return;
         }
+        turn = gateways.start.newSlot();
+        gateways.start.enter(turn, endMs, this::awaitAdmission);
+    }
+
+    private void awaitAdmission() {
         leaveAdmission = gateways.admission.enter(() -> {
             if (awaitsAdmission.getAndSet(false)) {
                 needsAdmission = false;
-                attempt();
+                attemptFirst();
             }
         });
+    }
+
+    /** A lock is granted on a connection that can renew it, and a renewal waits behind one short poll at most. */
+    private void attemptFirst() {
+        if (request.kind() == Request.Kind.ACQUIRE && gateways.borrower == null
+                && (!request.isLongPoll() || gateways.renewals.isEmpty())) {
+            gateways.borrower = this;
+        }
+        attempt();
+    }
+
+    boolean usesHolderPool() {
+        return request.isFromHolder() || gateways.borrower == this;
+    }
+
+    /** At the end of a lease, there is no time to wait for a handshake that may be at a hung gateway. */
+    void limitHandshake(Window.Slot place) {
+        if (expiresWithin(2)) {
+            place.expireAfter(request.hedgeMs() / 4 * gateways.targets().size());
+        } else {
+            place.expireWithBackoff(gateways.handshakeMs());
+        }
     }
 
     private void recover() {
@@ -223,7 +258,7 @@ final class Call {
     /** Sends the request to the next target, in a batch or through its window. */
     private void attempt() {
         Attempt poll = request.isLongPoll() ? newAttempt() : null;
-        if (poll != null && (lacksPermit || !poll.target.handshakesFor(request).hasRoom())) {
+        if (poll != null && (lacksPermit || !poll.handshakes.hasRoom())) {
             if (poll.gather()) {
                 track(poll);
                 return;
@@ -253,7 +288,7 @@ final class Call {
      */
     private boolean awaitsConnection(Target target) {
         Gateway gateway = target.gateway();
-        return isRenewal && (gateway.poolFor(request).isConnecting(target) || gateway.forBatches.isConnecting(target))
+        return isRenewal && (gateway.poolFor(true).isConnecting(target) || gateway.forBatches.isConnecting(target))
                 && attempts >= gateways.targets().size() && !expiresWithin(2);
     }
 
@@ -271,7 +306,7 @@ final class Call {
         if (!staysSingle && attempt.joinBatch()) {
             slot.leave();
         } else {
-            attempt.sendSingle(slot, expiresWithin(2));
+            attempt.sendSingle(slot);
         }
         slot = null;
     }
@@ -286,7 +321,9 @@ final class Call {
         latest = attempt;
         unanswered.removeIf(earlier -> earlier.ended);
         unanswered.add(attempt);
-        timer = Threads.after(request.waitMs() + hedgeMs(), this::hedge);
+        boolean endsFirstRound = request.kind() == Request.Kind.ACQUIRE && !continues && attempts > 1
+                && attempts == gateways.targets().size();
+        timer = Threads.after(request.waitMs() + hedgeMs() * (endsFirstRound ? BUSY_FACTOR : 1), this::hedge);
     }
 
     /**
@@ -308,7 +345,7 @@ final class Call {
             latest.cancel();
         }
         failures.add(latest.target, request, Reply.silence(latest.target), latest.credentialsVersion);
-        latest.pool().discardIfSilent(latest.target, latest.startedMs);
+        latest.pool().noteOverdue(latest.target, latest.startedMs);
         retry();
     }
 
@@ -336,6 +373,7 @@ final class Call {
     }
 
     private void stopWaiting() {
+        gateways.borrower = gateways.borrower == this ? null : gateways.borrower; // before the next one is admitted
         if (slot != null) {
             slot.leave();
         }
@@ -348,6 +386,9 @@ final class Call {
         if (leaveAdmission != null) {
             leaveAdmission.run();
         }
+        if (turn != null) {
+            turn.leave();
+        }
         if (leaveRetry != null) {
             leaveRetry.run();
         }
@@ -357,10 +398,10 @@ final class Call {
         stopWaiting();
         // An overtaken attempt continues. Cancelling it would close its connection, and handshakes are slow in a JVM.
         for (Attempt attempt : unanswered) {
-            if (reply.error() != null || attempt.isQueued() || attempt.awaitsPlace()) {
+            if (reply.code() == 0 || attempt.isQueued() || attempt.awaitsPlace()) {
                 attempt.cancel();
-            } else if (request.isFromHolder()) {
-                // The copies that a load balancer has sent to a hung gateway must not delay other holders.
+            } else {
+                // The copies that a load balancer has sent to a hung gateway must not delay other requests.
                 attempt.leaveWindow();
             }
         }

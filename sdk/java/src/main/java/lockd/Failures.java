@@ -37,7 +37,10 @@ final class Failures {
             target.gateway().noteRefusal();
         }
         target.gateway().resolver.noteFailure(request.fields().containsKey("token"));
-        gateways.avoid(target, reply);
+        // An overdue acquire may only be waiting for a handshake, and must not lead renewals off their connection.
+        if (reply.fault() != Reply.Fault.SILENT || request.kind() != Request.Kind.ACQUIRE) {
+            gateways.avoid(target, reply);
+        }
         gateways.errors.report(reply.toException(request));
         // Only the URL decides, because a name such as localhost can have an address at which nothing ever listens.
         if (target.isAddress()) {

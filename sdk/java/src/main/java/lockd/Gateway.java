@@ -42,7 +42,7 @@ final class Gateway {
     private final URI uri;
     private final ProxySelector ownProxies; // of the HTTP client, or null
     private final Pool forWaiters;
-    /** Waiters occupy connections for seconds, so renewals and releases have their own. */
+    /** Waiters occupy connections for seconds, so holders have their own, which one acquire may borrow. */
     private final Pool forHolders;
 
     Gateway(String url, Credentials credentials, Function<HttpClient.Builder, HttpClient> factory) {
@@ -56,10 +56,10 @@ final class Gateway {
         forWaiters = new Pool(new HttpClients(context, factory), credentials);
         forHolders = new Pool(new HttpClients(context, factory), credentials);
         forBatches = new Pool(new HttpClients(context, factory), credentials);
-        hasJdkClient = forWaiters.http().getClass().getModule() == HttpClient.class.getModule();
-        ownProxies = forWaiters.http().proxy().orElse(null);
+        hasJdkClient = forHolders.http().getClass().getModule() == HttpClient.class.getModule();
+        ownProxies = forHolders.http().proxy().orElse(null);
         // With another TLS context, a connection to an address would not verify the name.
-        boolean verifiesName = forWaiters.http().sslContext() == context || uri.getScheme().equals("http");
+        boolean verifiesName = forHolders.http().sslContext() == context || uri.getScheme().equals("http");
         resolver = new Resolver(hasName && verifiesName ? this::lookUp : null);
     }
 
@@ -68,8 +68,8 @@ final class Gateway {
         return uri.getScheme().equals("http") && !(isLoopback(uri.getHost()) && isDirect(url));
     }
 
-    Pool poolFor(Request request) {
-        return request.isFromHolder() ? forHolders : forWaiters;
+    Pool poolFor(boolean isHolder) {
+        return isHolder ? forHolders : forWaiters;
     }
 
     void setUnused(boolean unused) {
@@ -83,13 +83,13 @@ final class Gateway {
     }
 
     /** Starts one attempt, which has no time limit. Cancelling the future aborts it. */
-    CompletableFuture<Reply> send(Target target, Request request, Credentials.Token token,
+    CompletableFuture<Reply> send(Pool pool, Target target, Request request, Credentials.Token token,
             HttpResponse.BodyHandler<String> handler, Runnable onConnection) {
         CompletableFuture<Reply> reply = new CompletableFuture<>();
         Future<?> work = Threads.WORKERS.submit(() -> {
             long sentMs = Time.now();
             try {
-                HttpResponse<String> response = poolFor(request).send(target,
+                HttpResponse<String> response = pool.send(target,
                         withHeaders(target, token, request.toHttp(target.url())), handler, onConnection);
                 reply.complete(Reply.of(target, request, sentMs, response.statusCode(), response.body()));
             } catch (IOException | InterruptedException | RuntimeException | Error error) {

@@ -9,6 +9,7 @@ import java.util.concurrent.Future;
 /** Chooses the target and the window of each attempt of one client. */
 final class Gateways {
     private static final long READ_INTERVAL_MS = 1000;
+    private static final long HANDSHAKE_MS = 1000;
 
     final List<Gateway> all;
     final Credentials credentials;
@@ -16,6 +17,9 @@ final class Gateways {
     final Admission admission = new Admission();
     final RecentWaits recentWaits = new RecentWaits();
     final Renewals renewals = new Renewals(this);
+    final GradualStart start = new GradualStart();
+    final Spare spare = new Spare(this);
+    Call borrower; // the acquire that uses the connections of holders, or null; owned by the event loop
 
     private final Window acquireWindow = new Window(Descriptors.WINDOW_SIZE);
     private final Window renewalWindow = new Window(Descriptors.WINDOW_SIZE);
@@ -57,6 +61,11 @@ final class Gateways {
     Target after(Target target) {
         List<Target> targets = targets();
         return targets.get((targets.indexOf(target) + 1) % targets.size());
+    }
+
+    /** How long a handshake keeps its place. Behind one load balancer, only another leads past a hung gateway. */
+    long handshakeMs() {
+        return (targets().size() > 1 ? 4 : 1) * HANDSHAKE_MS;
     }
 
     /** A late answer does not lead back to a target that has failed since, for example because it is draining. */

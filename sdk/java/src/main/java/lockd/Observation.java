@@ -46,7 +46,8 @@ final class Observation {
             Gateway gateway = target.gateway();
             token = gateways.credentials.tokenFor(gateway, started, true);
             Lines lines = new Lines();
-            CompletableFuture<Reply> response = gateway.send(target, request, token, lines::subscriberFor, () -> { });
+            CompletableFuture<Reply> response = gateway.send(gateway.poolFor(false), target, request, token,
+                    lines::subscriberFor, () -> { });
             Reply failure;
             try {
                 failure = follow(target, lines, response);

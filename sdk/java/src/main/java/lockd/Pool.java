@@ -8,6 +8,7 @@ import java.net.http.HttpRequest.BodyPublisher;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.util.Map;
+import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 
@@ -19,6 +20,8 @@ final class Pool {
 
     /** Since when the requests for a target have been waiting, while none has got a connection or has ended. */
     private final Map<Target, Long> waitingSinceMs = new ConcurrentHashMap<>();
+    /** When the latest overdue request for a target was sent. Owned by the event loop. */
+    private final Map<Target, Long> overdueMs = new WeakHashMap<>();
     private final HttpClients clients; // protected by this object's monitor
     private final Credentials credentials;
     private volatile Object identity; // no connection of `http` has an earlier certificate
@@ -130,19 +133,27 @@ final class Pool {
         answeredMs = Time.now();
     }
 
+    void noteOverdue(Target target, long sentMs) {
+        overdueMs.put(target, sentMs);
+    }
+
     /**
-     * Abandons the idle connections unless there has been a response since the time. A network fault may have broken
-     * all of them, but those of a gateway that is merely busy must stay, because new ones would add to its load.
+     * Precedes each request. Abandons the idle connections, and returns true, if there has been no response since an
+     * overdue request for the target was sent. A network fault may have broken all of them. A gateway that is merely
+     * busy has had time to answer by now, and keeps its connections, because new ones would add to its load.
      *
      * <p>An HttpClient cannot close its idle connections. It is replaced instead, and closes them when it is garbage
      * collected. One that has had no response has none. One that is connecting stays, or its handshake would be wasted.
      */
-    void discardIfSilent(Target target, long sinceMs) {
-        if (answeredMs < sinceMs && answeredMs > replacedMs && Time.now() >= nextReplacementMs
-                && !isConnecting(target)) {
+    boolean discardIfSilent(Target target) {
+        Long sinceMs = overdueMs.remove(target);
+        boolean discards = sinceMs != null && answeredMs < sinceMs && answeredMs > replacedMs
+                && Time.now() >= nextReplacementMs && !isConnecting(target);
+        if (discards) {
             replacedMs = Time.now();
             nextReplacementMs = replacedMs + REPLACEMENT_INTERVAL_MS;
             http = null;
         }
+        return discards;
     }
 }

@@ -26,12 +26,13 @@ final class Probe {
     }
 
     /** Starts a probe if necessary. Probes overlap, because earlier ones may be at a hung gateway. */
-    boolean allowsBatches() {
-        if (!succeeded && Time.now() >= dueMs && !target.gateway().closed && running.size() < target.handshakesMax) {
+    boolean allowsBatches(Attempt cause) {
+        if (!succeeded && Time.now() >= dueMs && !target.gateway().closed && target.probeHandshakes.hasRoom()) {
             dueMs = Time.now() + intervalMs;
             intervalMs = Math.min(2 * intervalMs, INTERVAL_MS_MAX);
             Exchange exchange = new Exchange();
             running.add(exchange);
+            exchange.place.enter(() -> exchange.place.expireWithBackoff(cause.call.gateways.handshakeMs()));
             Gateway gateway = target.gateway();
             exchange.stream.send("?probe=true", gateway.credentials.tokenFor(gateway, true, false), new byte[0]);
         }
@@ -54,6 +55,7 @@ final class Probe {
 
     private final class Exchange implements BatchStream.Listener {
         private final BatchStream stream = new BatchStream(target, this);
+        private final Window.Slot place = target.probeHandshakes.newSlot();
         private final Future<?> timeout = Threads.after(TIMEOUT_MS, this::end);
 
         @Override
@@ -79,6 +81,7 @@ final class Probe {
             stream.abort();
             timeout.cancel(false);
             running.remove(this);
+            place.leave();
         }
     }
 }

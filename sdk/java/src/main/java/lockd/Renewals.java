@@ -40,6 +40,10 @@ final class Renewals {
         leases.remove(lease);
     }
 
+    synchronized boolean isEmpty() {
+        return leases.isEmpty();
+    }
+
     /** Causes a run at this time or earlier. A time after the watchdog's next two runs needs no timer yet. */
     synchronized void runBy(long ms) {
         if (ms < timerMs && ms < Call.checkAfter(Call.checkAfter(Time.now()))) {

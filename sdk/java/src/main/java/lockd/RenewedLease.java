@@ -357,6 +357,8 @@ final class RenewedLease extends Lease {
             }
             if (reply.error() == null && Time.now() > renewalDueMs + Request.hedgeMsFor(ttlMs)) {
                 gateways.admission.noteLateRenewal();
+            } else if (reply.error() == null) {
+                gateways.spare.keep(ttlMs);
             }
             if (renews && !reply.isConflict("RECALLED", "NOT_HOLDER")) {
                 scheduleRenewal(reply.error() == null ? reply.sentMs() : Time.now());

@@ -146,6 +146,11 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
         return code < SERVER_ERROR && code != 408 && code != TOO_MANY_REQUESTS;
     }
 
+    /** Returns whether an HTTP response has arrived, even one from a proxy. */
+    boolean isResponse() {
+        return error == null || error.getCause() == null && fault != Fault.SILENT;
+    }
+
     boolean misconfigured() {
         return fault == Fault.MISCONFIGURED || fault == Fault.UNAUTHENTICATED || fault == Fault.UNROUTED;
     }

@@ -22,6 +22,7 @@ record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedge
     static final long HEDGE_MS_MAX = 1000;
     /** A request that may need a new connection waits only this long for the lock, to leave its window soon. */
     static final long SHORT_POLL_MS = 20;
+    static final Request READY = new Request(Kind.READY, Map.of(), 0, 0);
 
     enum Kind {
         ACQUIRE("lease/acquire", "acquire"),
@@ -29,7 +30,8 @@ record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedge
         CHANGE("lease/renew", "change the value of"),
         RELEASE("lease/release", "release"),
         READ("election", "read the leader of"),
-        OBSERVE("observe", "observe");
+        OBSERVE("observe", "observe"),
+        READY("readyz", "check");
 
         final String verb; // for error messages
         private final String path;
@@ -110,8 +112,8 @@ record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedge
     }
 
     HttpRequest.Builder toHttp(String baseUrl) {
-        StringBuilder url = new StringBuilder(baseUrl).append("/v1/").append(kind.path);
-        if (kind == Kind.READ || kind == Kind.OBSERVE) {
+        StringBuilder url = new StringBuilder(baseUrl).append(kind == Kind.READY ? "/" : "/v1/").append(kind.path);
+        if (kind == Kind.READ || kind == Kind.OBSERVE || kind == Kind.READY) {
             char separator = '?';
             for (Map.Entry<String, ?> field : fields.entrySet()) {
                 url.append(separator).append(field.getKey()).append('=').append(

@@ -6,8 +6,8 @@ import java.util.concurrent.LinkedBlockingQueue;
 
 /** Where an attempt goes: a gateway's own URL, or that URL with one of the addresses of its DNS name. */
 final class Target {
-    final int handshakesMax; // in progress: for holders, for probes, and for other requests
     final Batcher batcher = new Batcher(this);
+    final Window probeHandshakes;
     /** Starts the long polls. That can block in a DNS lookup, which must not delay other targets. */
     final Executor polls = Threads.pool(1, 1, new LinkedBlockingQueue<>(), "lockd-polls");
     boolean hasAnswered; // at least once; protected by the monitor of Gateways, like the next two fields
@@ -22,13 +22,14 @@ final class Target {
     Target(Gateway gateway, String url) {
         this.gateway = gateway;
         this.url = url;
-        handshakesMax = url.startsWith("https:") ? 2 : Integer.MAX_VALUE;
+        int handshakesMax = url.startsWith("https:") ? 1 : Integer.MAX_VALUE;
+        probeHandshakes = new Window(handshakesMax);
         holderHandshakes = new Window(handshakesMax);
         otherHandshakes = new Window(handshakesMax);
     }
 
-    Window handshakesFor(Request request) {
-        return request.isFromHolder() ? holderHandshakes : otherHandshakes;
+    Window handshakesFor(boolean isHolder) {
+        return isHolder ? holderHandshakes : otherHandshakes;
     }
 
     Gateway gateway() {

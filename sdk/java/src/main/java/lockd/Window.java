@@ -6,15 +6,15 @@ import java.util.Set;
 import java.util.concurrent.Future;
 
 /** Limits the unanswered requests or the handshakes of one kind, and admits others in order. For the event loop. */
-final class Window {
+class Window {
     /** A single request leaves after this time, so that a stalled gateway or Raft group delays others only briefly. */
     static final long STAY_MS = 250;
     private static final long IDLE_MS_MAX = 10_000; // the gateway may have closed older connections
 
+    final Set<Slot> waiting = new LinkedHashSet<>();
+    int size;
     long answeredMs; // see noteResult()
 
-    private final int size;
-    private final Set<Slot> waiting = new LinkedHashSet<>();
     private int admitted;
     private int overdue; // requests that have left, and are still unanswered
     private int idle; // connections, with which a request needs no place for a handshake
@@ -35,6 +35,7 @@ final class Window {
             } else {
                 onAdmission = action;
                 waiting.add(this);
+                admit();
             }
         }
 
@@ -48,7 +49,7 @@ final class Window {
 
         /** If attempts are overdue because this host is overloaded, further handshakes would only add to the load. */
         void expireWithBackoff(long stayMs) {
-            expireAfter(stayMs << (overdue + 1) / size);
+            expireAfter(stayMs << overdue / size);
         }
 
         boolean isAdmitted() {
@@ -93,7 +94,11 @@ final class Window {
 
     boolean hasRoom() {
         idle = idle > 0 && Time.now() < answeredMs + IDLE_MS_MAX ? idle : 0;
-        return (admitted < size || idle > 0) && waiting.isEmpty();
+        return (hasPlace(admitted) || idle > 0) && waiting.isEmpty();
+    }
+
+    boolean hasPlace(int taken) {
+        return taken < size;
     }
 
     /** An HttpClient hides its connections. Each answer leaves one idle, and a failure may concern all of them. */
@@ -118,7 +123,7 @@ final class Window {
         }
         admitting = true;
         try {
-            while ((admitted < size || idle > 0) && !waiting.isEmpty()) {
+            while ((hasPlace(admitted) || idle > 0) && !waiting.isEmpty()) {
                 Slot slot = waiting.iterator().next();
                 waiting.remove(slot);
                 slot.run(slot.onAdmission);
