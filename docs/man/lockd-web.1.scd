@@ -223,7 +223,8 @@ Do not use it as a liveness probe, or as the readiness probe of a pod that also 
 
 # DRAINING
 
-When a gateway stops, all its clients connect to other gateways at once, and their TLS handshakes can overload these.
+When a gateway stops, all its clients move to other gateways at once. Those without a spare connection, such as tunnels
+and clients behind a load balancer, can overload these with TLS handshakes.
 With *--drain*, the gateway moves its clients gradually. It picks a moment for each open connection within the first
 three quarters of the drain. At that moment, it aborts the connection's event stream or tunnel. If the connection sends an
 acquire, renewal or batch in the next 4 seconds, the gateway answers with status 503 and closes it. The packages then try
@@ -238,7 +239,7 @@ early after 4 seconds without such requests or streams. Give the process 10 seco
 The packages for Go, Java, Node.js and Python handle the failures of a load balancer as follows:
 
 Some requests go to a gateway that hangs or is cut off from the cluster
-	A renewal gets about 20 attempts before its lease ends, or 10 if TLS handshakes hang, so holders keep their
+	A renewal gets about 20 attempts before its lease ends, or 9 if TLS handshakes hang, so holders keep their
 	locks. Other calls are slower and can time out, a waiter can lose its position, and an observer on a gateway
 	that is cut off sees no changes.
 

@@ -149,9 +149,9 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 				latestFailed = true
 				failures.add(latest.target, errNoResponse)
 				if latest.line != nil {
-					latest.gateway.forHolders.overdue.Store(int64(latest.sent))
+					latest.target.route(pathBatch).overdue.Store(int64(latest.sent))
 				} else {
-					latest.pool.overdue.Store(int64(latest.sent))
+					latest.overdue.Store(int64(latest.sent))
 				}
 			}
 			if attempts%len(c.gateways.targets()) == 0 && !r.persistent {

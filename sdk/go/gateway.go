@@ -123,7 +123,7 @@ func (router) RoundTrip(message *http.Request) (*http.Response, error) {
 		message = message.Clone(message.Context()) // keeps the name in the Host header
 		message.URL.Host = net.JoinHostPort(r.address, message.URL.Port())
 	}
-	reply, err := r.pool.roundTrip(message)
+	reply, err := r.pool.roundTrip(r.lane, message)
 	if err == nil {
 		r.answered.Store(int64(now()))
 		r.pool.answered.Store(r.answered.Load())

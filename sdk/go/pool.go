@@ -31,13 +31,13 @@ type pool struct {
 	migrationEnd atomic.Int64
 	proxied      bool
 	answered     atomic.Int64 // when the latest response arrived
-	overdue      atomic.Int64 // when the latest overdue request was sent, or 0 once roundTrip has seen it
 	lanes        sync.Map     // by the address of their target
 }
 
 // A lane is the part of a pool that leads to one target.
 type lane struct {
 	handshakes, urgent *window      // each with one place; the latter is for renewals at the end of their leases
+	overdue            atomic.Int64 // when the latest overdue request was sent, or 0 once roundTrip has seen it
 	isConnecting       atomic.Bool  // the latest event is the start of a dial
 	answered           atomic.Int64 // when the latest response arrived
 }
@@ -76,8 +76,8 @@ func (p *pool) dialTLS(ctx context.Context, network, address string) (net.Conn, 
 // roundTrip first closes the idle connections if there has been no response since an overdue request was sent, because
 // a network fault may have broken all of them. A gateway that is merely busy has had time to answer by now, and keeps
 // its connections, since new ones would add to its load.
-func (p *pool) roundTrip(message *http.Request) (*http.Response, error) {
-	if p.overdue.Swap(0) > p.answered.Load() {
+func (p *pool) roundTrip(l *lane, message *http.Request) (*http.Response, error) {
+	if l.overdue.Swap(0) > p.answered.Load() {
 		p.closeIdle()
 	}
 	previous := p.previous.Load()

@@ -132,7 +132,7 @@ class Call:
         self._target, self._attempts = engine.gateways.preferred, 0
         self._has_latest_failed = self._is_at_limit = self._is_borrower = False
         self._is_short_poll = path == ACQUIRE and wait <= SHORT_POLL
-        self._latest_at: dict[Target, int] = {}  # the number of the latest attempt
+        self._latest_at: dict[tuple[Target, bool], int] = {}  # the number of the latest ordinary or urgent attempt
         self._turn: object = None  # the latest key in engine.retries
         self._timer: asyncio.TimerHandle | None = None
         self._began: dict[int, float] = {}  # of the running attempts that no longer await other handshakes
@@ -187,7 +187,7 @@ class Call:
             self._is_borrower, engine.loan = True, self._result
         first = self._kept[0] if self._kept else gateways.preferred
         self._target = gateways.after(self._target) if self._attempts else first
-        self._attempts = self._latest_at[self._target] = self._attempts + 1
+        self._attempts = self._latest_at[self._target, self._ends_within(2)] = self._attempts + 1
         self._has_latest_failed, self._wait = False, min(wait, SHORT_POLL)
         self._running[self._attempts] = self._engine.spawn(self._attempt(self._attempts, self._target, wait))
         are_all_busy = self.is_new and self._is_short_poll and 1 < self._attempts == len(gateways.targets())
@@ -241,9 +241,9 @@ class Call:
         """Whether an attempt would repeat a renewal at a target to which the client is still connecting.
 
         Another handshake would delay a busy gateway further. It can help only if a load balancer has chosen a hung
-        gateway, so it is left for the end of the lease. Even then, it must not wait behind an earlier copy.
+        gateway, so it is left for the end of the lease. Even then, it must not wait behind another urgent copy.
         """
-        is_queued = self._latest_at.get(target) in self._running.keys() - self._began
+        is_queued = self._latest_at.get((target, self._ends_within(2))) in self._running.keys() - self._began
         return (self._is_persistent and self._attempts >= len(self._engine.gateways.targets())
                 and (is_queued or (self._pool(target).is_connecting and not self._ends_within(2))))
 

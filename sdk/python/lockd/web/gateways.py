@@ -83,7 +83,7 @@ class Pool:
         self._idle: collections.deque[tuple[Connection, float]] = collections.deque()
         self.answered, self.overdue = now(), -math.inf  # the latter is when the latest overdue request began
         self.is_connecting = False  # the latest event is the start of a connection
-        self.handshakes = Window(1)
+        self.handshakes, self.urgent_handshakes = Window(1), Window(1)
         self.waiting: dict[asyncio.Future[Connection | Exception], float] = {}  # requests, by their time of arrival
 
     def is_scarce(self) -> bool:
@@ -187,9 +187,10 @@ class Gateways:
         self, target: Target, pool: Pool, on_turn: Job, dns_patience: float | None = None, stay: float = 0
     ) -> Connection:
         """Return an idle or a new connection. `on_turn` is called when the request no longer waits for others.
+        An urgent renewal gives the `stay` in its own place.
 
         A TLS handshake costs as much as dozens of renewals. It outlasts its request, and a pause follows a slow one.
-        It keeps the pool's only place briefly if only a new connection can lead past a hung gateway.
+        It keeps its place only briefly if only a new connection can lead past a hung gateway.
         """
         if pool.answered <= pool.overdue:  # a busy gateway would have answered by now, so all connections may be broken
             pool.close()
@@ -210,16 +211,16 @@ class Gateways:
                 if not request.done():
                     request.set_result(error)
             finally:
-                loop.call_later(pause, pool.handshakes.leave, request)
+                loop.call_later(pause, places.leave, request)
 
         def start() -> None:
             loop.call_later(ATTEMPT_SECONDS, loop.create_task(shake_hands()).cancel)
 
-        loop = asyncio.get_running_loop()
+        loop, places = asyncio.get_running_loop(), pool.urgent_handshakes if stay else pool.handshakes
         request: asyncio.Future[Connection | Exception] = loop.create_future()
         pool.waiting[request], pool.handshakes.seconds = now(), _HANDSHAKE_SECONDS * (4 if self.targets()[1:] else 1)
         try:
-            pool.handshakes.enter(request, start, stay=stay)
+            places.enter(request, start, stay=stay)
             if isinstance(result := await request, Exception):
                 raise result
             on_turn()

@@ -69,7 +69,7 @@ final class Attempt {
         if (singles.discardIfSilent(target)) {
             handshakes.noteResult(false);
         }
-        place = handshakes.newSlot();
+        place = (call.isUrgent() ? target.urgentHandshakes : handshakes).newSlot();
         place.enter(this::send);
     }
 

@@ -230,13 +230,17 @@ final class Call {
         attempt();
     }
 
+    boolean isUrgent() {
+        return expiresWithin(2);
+    }
+
     boolean usesHolderPool() {
         return request.isFromHolder() || gateways.borrower == this;
     }
 
     /** At the end of a lease, there is no time to wait for a handshake that may be at a hung gateway. */
     void limitHandshake(Window.Slot place) {
-        if (expiresWithin(2)) {
+        if (isUrgent()) {
             place.expireAfter(request.hedgeMs() / 4 * gateways.targets().size());
         } else {
             place.expireWithBackoff(gateways.handshakeMs());

@@ -8,6 +8,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 final class Target {
     final Batcher batcher = new Batcher(this);
     final Window probeHandshakes;
+    final Window urgentHandshakes; // of renewals at the end of their leases
     /** Starts the long polls. That can block in a DNS lookup, which must not delay other targets. */
     final Executor polls = Threads.pool(1, 1, new LinkedBlockingQueue<>(), "lockd-polls");
     boolean hasAnswered; // at least once; protected by the monitor of Gateways, like the next two fields
@@ -24,6 +25,7 @@ final class Target {
         this.url = url;
         int handshakesMax = url.startsWith("https:") ? 1 : Integer.MAX_VALUE;
         probeHandshakes = new Window(handshakesMax);
+        urgentHandshakes = new Window(handshakesMax);
         holderHandshakes = new Window(handshakesMax);
         otherHandshakes = new Window(handshakesMax);
     }
