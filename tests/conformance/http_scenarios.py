@@ -295,19 +295,20 @@ def hung_handshakes_at_two_urls(run: Run) -> None:
 
 @scenario("connections", OVER_HTTP)
 def last_handshakes(run: Run) -> None:
-    """No handshake ends any more. Two leases, which are renewed singly or together, run out."""
+    """No handshake ends any more. The leases run out, and their long names need two lists."""
     relays = [run.enter_context(Relay(run.cluster.gateways[1].port)) for _ in run.languages]
-    drivers = [run.start(language, "burst", f"{run.name}/{language}", TTL_MS, 2, 2, urls=[relay.url, relay.url + "/"])
-               for language, relay in zip(run.languages, relays)]
+    drivers = [run.start(language, "burst", f"{run.name}/{language}/" + '"' * 470, TTL_MS, 140, 140,
+                         urls=[relay.url, relay.url + "/"]) for language, relay in zip(run.languages, relays)]
     expect(drivers, "ready")
     expect(drivers, "holding")
+    time.sleep(TTL_MS / 5000)  # the first renewal aligns the leases
     frozen_at = time.monotonic()
     for relay in relays:
         relay.freeze(hangs=10_000)
     time.sleep(0.75 * TTL_MS / 1000)
     for driver, relay in zip(drivers, relays):
-        # Each URL gets two ordinary handshakes at most, and four at the end of the leases.
-        assert 0 < (count := sum(at > frozen_at for at in relay.arrivals)) <= 12, f"{driver.id} has begun {count}"
+        # Each URL gets two ordinary handshakes at most, and one per 500 ms in the last 2 s, including both ends.
+        assert 0 < (count := sum(at > frozen_at for at in relay.arrivals)) <= 14, f"{driver.id} has begun {count}"
         driver.kill()
 
 

@@ -160,7 +160,7 @@ class Batcher {
     if (this.load < LONE_LOAD_MAX && now() >= Math.max(this.busyUntil, this.throttled + THROTTLE_MS) || scope.aborted)
       return undefined;
     if (!this.streams) {
-      // The handshake of a probe would keep the place that an urgent renewal needs.
+      // The handshake of a probe would delay that of an urgent renewal.
       if (now() >= this.nextProbe && !urgentStayMs(request)) this.startProbe();
       return undefined;
     }

@@ -164,8 +164,10 @@ class Call {
   awaitsConnection(target) {
     const {request} = this;
     const {gateway, address} = target;
-    return this.singles.some(other => other.turn?.isWaiting && isSame(other.target, target)) || request.persistent &&
-      !endsWithin(request, 2) && gateway.poolFor(request, address).connecting.has(address ?? gateway.host) &&
+    const isUrgent = endsWithin(request, 2);
+    const waiting = this.singles.filter(({turn}) => turn?.isWaiting && turn.isUrgent === isUrgent);
+    return waiting.some(other => isSame(other.target, target)) ||
+      request.persistent && !isUrgent && gateway.poolFor(request, address).connecting.has(address ?? gateway.host) &&
       this.attempts >= this.cluster.targets.all().length;
   }
 
@@ -239,7 +241,7 @@ class Call {
       if (!attempt.isSkipped) this.failures.add(target, noResponse(), this.request.path !== ACQUIRE);
       const {gateway, address} = target;
       const pool = line ? line.batch?.message.pool ?? gateway.forHolders : gateway.poolFor(this.request, address);
-      pool.overdue = attempt.sent;
+      pool.stateOf(target.address ?? target.gateway.host).overdue = attempt.sent;
       if (this.attempts % this.cluster.targets.all().length === 0 && !this.request.persistent)
         this.hedgeDelayMs = Math.min(2 * this.hedgeDelayMs, MAX_HEDGE_DELAY_MS);
       this.next();

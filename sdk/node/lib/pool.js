@@ -21,7 +21,17 @@ const SLOW_HANDSHAKE_MS = 500; // a slower one keeps the place for twice its tim
  * @typedef {object} Turn
  * @property {Scope} scope aborted when the attempt is no longer needed
  * @property {boolean} [isWaiting]
+ * @property {boolean} [isUrgent]
  * @property {number} progress is advanced by each answer of the target during the wait
+ */
+
+/**
+ * @typedef {object} State
+ * @property {Window} places
+ * @property {Window} urgent the place of renewals at the end of their leases
+ * @property {Set<Turn>} turns
+ * @property {Set<Socket>} spares unused connections
+ * @property {number} overdue when the latest overdue request was sent, until the next request begins
  */
 
 /** Connections to one gateway. */
@@ -37,28 +47,27 @@ class Pool {
     /** @type {Map<Socket, number>} when to close each connection that has earlier TLS files */
     this.outdated = new Map();
     this.agent.on('free', (socket, {host}) => this.noteIdle(socket, host));
-    /** @type {Map<string, {places: Window, turns: Set<Turn>, spares: Set<Socket>}>} by host; spares are unused */
+    /** @type {Map<string, State>} by host */
     this.targets = new Map();
     /** @type {{scope: Scope, onSocket?: (socket: Socket) => void, handshake?: Promise<unknown>}} the latest request */
     this.latest = {scope: new Scope()};
     this.createConnection = this.agent.createConnection.bind(agent);
     if (this.agent.protocol === 'https:') this.agent.createConnection = /** @type {any} */ (this.connect.bind(this));
     this.answered = -Infinity; // when the latest response arrived
-    this.overdue = -Infinity; // when the latest overdue request was sent, until the next request begins
     /** @type {Set<string>} the hosts of the targets whose latest event is the start of a connection */
     this.connecting = new Set();
   }
 
   /** @param {string} host */
   stateOf(host) {
-    const state = this.targets.get(host) ?? {places: new Window(1), turns: new Set(), spares: new Set()};
+    const state = this.targets.get(host) ??
+      {places: new Window(1), urgent: new Window(1), turns: new Set(), spares: new Set(), overdue: -Infinity};
     this.targets.set(host, state);
     return state;
   }
 
   /** @param {string} host */
-  hasRoom(host) {
-    const {places} = this.stateOf(host);
+  hasRoom(host, places = this.stateOf(host).places) {
     return places.hasRoom() || places.queue.size === 0 && this.hasIdle(host);
   }
 
@@ -75,11 +84,12 @@ class Pool {
    * @returns {Promise<import('node:http').IncomingMessage>}
    */
   enter(host, {turn, urgentStayMs = 0, onSocket}, targetCount, scope, start) {
-    if (this.overdue > this.answered) this.closeIdle();
-    this.overdue = -Infinity;
-    const {places, turns} = this.stateOf(host);
+    const state = this.stateOf(host);
+    if (state.overdue > this.answered) this.closeIdle();
+    state.overdue = -Infinity;
+    const [places, turns] = [urgentStayMs ? state.urgent : state.places, state.turns];
     places.stayMs = targetCount > 1 ? HANDSHAKE_WITH_ALTERNATIVE_MS : HANDSHAKE_MS;
-    const wait = this.hasRoom(host) ? undefined : new Scope([scope, turn.scope]);
+    const wait = this.hasRoom(host, places) ? undefined : new Scope([scope, turn.scope]);
     return new Promise((resolve, reject) => {
       const send = () => {
         wait?.abort();
@@ -91,7 +101,7 @@ class Pool {
       if (!wait) return places.admit(send);
       places.queue.add(send);
       turns.add(turn);
-      turn.isWaiting = true;
+      [turn.isWaiting, turn.isUrgent] = [true, urgentStayMs > 0];
       return wait.onAbort(() => {
         turns.delete(turn);
         turn.isWaiting = false;
@@ -139,7 +149,8 @@ class Pool {
    */
   noteIdle(socket, host) {
     if (now() >= (this.outdated.get(socket) ?? Infinity)) socket.destroy();
-    this.stateOf(host).places.admitQueued(() => this.hasIdle(host));
+    const {urgent, places} = this.stateOf(host);
+    for (const window of [urgent, places]) window.admitQueued(() => this.hasIdle(host));
   }
 
   /** @param {string} host */
