@@ -312,7 +312,7 @@ def last_handshakes(run: Run) -> None:
         driver.kill()
 
 
-@scenario("connections", OVER_HTTP)
+@scenario("requests", OVER_HTTP)
 def one_connection(run: Run) -> None:
     """A process waits for its lock, renews it, releases it, and acquires it again."""
     names = [f"{run.name}/{language}" for language in run.languages]

@@ -294,7 +294,7 @@ def gradual_start(simulate):
 
     # Under load, the response times vary. The client then has one request at a time.
     loaded = [900, 200, 500, 700, 400, 600, 300, 800]
-    assert min(gaps(times := starts(20, [150, *loaded * 3]))) >= 150, times
+    assert min(gaps(times := starts(20, [1500, 1200, 150, *loaded * 3]))) >= 150, times
     # Prompt responses, and those that are only far away, double the number in each round.
     assert rounds(times := starts(31, [50])) == 5, times
     assert rounds(times := starts(32, [400])) == 6, times
