@@ -157,7 +157,7 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 	leaveAdmission, leaveStart := func() {}, func(time.Duration) {}
 	// A long poll would keep its place in the admission for as long as it waits.
 	if poll <= shortPoll {
-		leaveStart = w.client.start.enter(ctx)
+		leaveStart = w.client.admission.awaitTurn(ctx)
 		if leaveAdmission = w.client.admission.enter(ctx); leaveAdmission == nil {
 			leaveStart(never)
 			return response{}, because(ErrUnavailable, errNotAdmitted)

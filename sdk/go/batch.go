@@ -28,15 +28,6 @@ type batch struct {
 	progress     atomic.Int64 // when the batch was sent, or the latest line of its response arrived
 }
 
-func newBatch(batcher *batcher, attempts []*attempt, body []byte) *batch {
-	b := &batch{batcher: batcher, attempts: attempts, body: body, opened: make(chan struct{}), answered: make(chan struct{})}
-	b.progress.Store(int64(now()))
-	for _, a := range attempts {
-		a.batch.Store(b)
-	}
-	return b
-}
-
 // send ends every attempt, or sends it as a single request.
 func (b *batch) send() {
 	ctx, cancel := context.WithTimeout(context.Background(), shortPoll+attemptTimeout)

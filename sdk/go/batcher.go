@@ -207,13 +207,14 @@ func (b *batcher) sendQueue() {
 	}
 }
 
-func awaitClosed(channel <-chan struct{}, limit time.Duration) {
+func awaitClosed(channel <-chan struct{}, limit time.Duration) (isInTime bool) {
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
 	select {
 	case <-channel:
 	case <-timer.C:
 	}
+	return isClosed(channel)
 }
 
 // takeBatch returns nil, and expects sendQueue to end, if nothing is queued.
@@ -234,8 +235,13 @@ func (b *batcher) takeBatch() (next *batch, unacknowledged int64) {
 	if b.sending = len(attempts) > 0; !b.sending {
 		return nil, 0
 	}
-	next, unacknowledged = newBatch(b, attempts, body), b.lastSent-b.lastAcknowledged
+	unacknowledged = b.lastSent - b.lastAcknowledged
 	b.lastSent++
-	next.number = b.lastSent
+	next = &batch{batcher: b, attempts: attempts, body: body, number: b.lastSent,
+		opened: make(chan struct{}), answered: make(chan struct{})}
+	next.progress.Store(int64(now()))
+	for _, a := range attempts {
+		a.batch.Store(next)
+	}
 	return next, unacknowledged
 }

@@ -71,7 +71,6 @@ type Client struct {
 	transport                    http.RoundTripper
 	acquires, renewals, releases *window
 	admission                    admission
-	start                        gradualStart
 	isLent                       atomic.Bool // an acquire uses the connections of holders
 	recentWaits                  recentWaits
 	scheduler                    scheduler

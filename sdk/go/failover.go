@@ -347,12 +347,8 @@ func (c *Client) cleanUp(u cleanUp) (response, error) {
 			c.gateways.closeIdleConnections()
 		}
 	}()
-	timer := time.NewTimer(u.wait)
-	defer timer.Stop()
-	select {
-	case <-done:
-		return result, err
-	case <-timer.C:
+	if !awaitClosed(done, u.wait) {
 		return response{}, ErrUnavailable
 	}
+	return result, err
 }

@@ -106,7 +106,12 @@ func (p *pool) closeIdle() {
 func detached(dial dialFunc) dialFunc {
 	return func(request context.Context, network, address string) (net.Conn, error) {
 		r := request.Value(routeKey{}).(*route)
-		places, stay := r.handshakePlace()
+		places, stay := r.handshakes, handshakeTime
+		if r.urgentStay > 0 {
+			places, stay = r.urgent, r.urgentStay
+		} else if r.hasAlternative {
+			stay *= 4 // otherwise only another connection can lead past a hung gateway, as behind a load balancer
+		}
 		if !places.tryEnter() {
 			if r.isLongPoll {
 				return nil, errNoPlace
@@ -115,7 +120,10 @@ func detached(dial dialFunc) dialFunc {
 			places.slots <- struct{}{} // meanwhile, the transport gives the request any connection that becomes idle
 			r.isQueued.Store(false)
 		}
-		leave := places.leaveAfter(stay())
+		if r.urgentStay == 0 {
+			stay = places.stay(stay)
+		}
+		leave := places.leaveAfter(stay)
 		if r.waitedUntil.Load() != int64(never) || isClosed(r.callEnded) {
 			leave()
 			return nil, context.Canceled
@@ -133,17 +141,4 @@ func detached(dial dialFunc) dialFunc {
 		}
 		return connection, err
 	}
-}
-
-// handshakePlace returns the window of a dial. Its stay is short if only another connection can lead past a hung
-// gateway, as behind a load balancer.
-func (r *route) handshakePlace() (places *window, stay func() time.Duration) {
-	if r.urgentStay > 0 {
-		return r.urgent, func() time.Duration { return r.urgentStay }
-	}
-	first := handshakeTime
-	if r.hasAlternative {
-		first *= 4
-	}
-	return r.handshakes, func() time.Duration { return r.handshakes.stay(first) }
 }

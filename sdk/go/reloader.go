@@ -114,8 +114,7 @@ func (r *reloader) readNow() bool {
 	case r.wake <- struct{}{}:
 	default:
 	}
-	awaitClosed(done, limit)
-	return isClosed(done)
+	return awaitClosed(done, limit)
 }
 
 func (r *reloader) start() {
