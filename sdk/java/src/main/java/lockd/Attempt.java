@@ -40,8 +40,8 @@ final class Attempt {
         this.target = target;
         this.request = request;
         this.handshakes = target.handshakesFor(call.usesHolderPool());
-        this.singles = target.gateway().poolFor(call.usesHolderPool());
-        this.credentialsVersion = target.gateway().credentials.version.get();
+        this.singles = target.gateway.poolFor(call.usesHolderPool());
+        this.credentialsVersion = target.gateway.credentials.version.get();
     }
 
     /** Returns false if the attempt must be sent as a single request. */
@@ -79,9 +79,9 @@ final class Attempt {
         if (place.isAdmitted()) {
             call.limitHandshake(place);
         }
-        token = target.gateway().credentials.tokenFor(target.gateway(), call.continues, true);
-        single = request.isLongPoll() && target.gateway().hasJdkClient ? LongPoll.start(this)
-                : target.gateway().send(singles, target, request, token, BodyHandlers.ofString(UTF_8), onConnection);
+        token = target.gateway.credentials.tokenFor(target.gateway, call.continues, true);
+        single = request.isLongPoll() && target.gateway.hasJdkClient ? LongPoll.start(this)
+                : target.gateway.send(singles, target, request, token, BodyHandlers.ofString(UTF_8), onConnection);
         Future<?> timeout = Threads.after(request.waitMs() + TIMEOUT_MS, () -> {
             single.cancel(true);
             conclude(null); // an error may have lost the action below
@@ -110,7 +110,7 @@ final class Attempt {
 
     /** Passes the first result to the call. It is null after a timeout, which the call has usually reported. */
     void conclude(Reply reply) {
-        if (reply != null && target.gateway().credentials.noteReply(target.gateway(), token, call.continues, reply)) {
+        if (reply != null && target.gateway.credentials.noteReply(target.gateway, token, call.continues, reply)) {
             takeBack();
         } else if (end() && (reply != null || !failed)) {
             call.conclude(this, reply != null ? reply : Reply.silence(target));
@@ -164,7 +164,7 @@ final class Attempt {
     }
 
     Pool pool() {
-        return line != null ? target.gateway().forBatches : singles;
+        return line != null ? target.gateway.forBatches : singles;
     }
 
     private boolean end() {

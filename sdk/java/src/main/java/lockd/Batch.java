@@ -12,13 +12,13 @@ final class Batch implements BatchStream.Listener {
     private static final long CHECK_INTERVAL_MS = 250;
 
     final long number; // in the order of sending
+    final List<Attempt> attempts;
     boolean acknowledged;
     long acknowledgedMs;
     int answers;
     long progressMs = Time.now(); // when the batch was sent, or the latest line of its response arrived
 
     private final Target target;
-    private final List<Attempt> attempts;
     private final BatchStream stream;
     private final long deadlineMs = progressMs + Request.SHORT_POLL_MS + Attempt.TIMEOUT_MS;
     private Future<?> timer;
@@ -31,16 +31,12 @@ final class Batch implements BatchStream.Listener {
     }
 
     void send(byte[] body) {
-        Credentials.Token token = target.gateway().credentials.tokenFor(target.gateway(),
+        Credentials.Token token = target.gateway.credentials.tokenFor(target.gateway,
                 attempts.stream().allMatch(attempt -> attempt.call.continues), false);
         attempts.forEach(attempt -> attempt.batch = this);
         attempts.forEach(attempt -> attempt.token = token);
         timer = Threads.after(CHECK_INTERVAL_MS, this::check);
         stream.send("", token, body);
-    }
-
-    int size() {
-        return attempts.size();
     }
 
     /** Returns whether every attempt is an acquire that may wait for its lock. */

@@ -44,7 +44,7 @@ final class BatchStream implements BodySubscriber<String> {
     }
 
     void send(String query, Credentials.Token token, byte[] body) {
-        target.gateway().forBatches.discardIfSilent(target);
+        target.gateway.forBatches.discardIfSilent(target);
         work = Threads.WORKERS.submit(() -> exchange(query, token, body));
     }
 
@@ -86,13 +86,13 @@ final class BatchStream implements BodySubscriber<String> {
 
     private void exchange(String query, Credentials.Token token, byte[] body) {
         try {
-            HttpRequest.Builder message = HttpRequest.newBuilder(URI.create(target.url() + "/v1/lease/batch" + query))
+            HttpRequest.Builder message = HttpRequest.newBuilder(URI.create(target.url + "/v1/lease/batch" + query))
                     .header("Content-Type", "application/jsonl").POST(HttpRequest.BodyPublishers.ofByteArray(body));
-            int code = target.gateway().forBatches.send(target, target.gateway().withHeaders(target, token, message),
+            int code = target.gateway.forBatches.send(target, target.gateway.withHeaders(target, token, message),
                     response -> response.statusCode() == Reply.OK ? this : BodySubscribers.replacing(""),
                     () -> { }).statusCode();
             if (code == Reply.UNAUTHORIZED) {
-                target.gateway().noteRefusal();
+                target.gateway.noteRefusal();
             }
             if (code != Reply.OK) {
                 Threads.LOOP.execute(() -> end(code, () -> Reply.failure("UNREACHABLE",
@@ -110,7 +110,7 @@ final class BatchStream implements BodySubscriber<String> {
                 if (bytes[i] == '\n') {
                     partialLine.write(bytes, begin, i - begin);
                     begin = i + 1;
-                    target.gateway().forBatches.noteResponse();
+                    target.gateway.forBatches.noteResponse();
                     listener.onLine(Json.decode(partialLine.toString(StandardCharsets.UTF_8)));
                     partialLine.reset();
                 }

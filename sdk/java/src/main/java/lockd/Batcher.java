@@ -159,7 +159,7 @@ final class Batcher {
 
     /** Each batch calls this for every answer, after it has counted it. */
     void noteAnswer(Batch batch) {
-        if (batch.size() > 2) {
+        if (batch.attempts.size() > 2) {
             busyUntilMs = batch.progressMs + COMMIT_WAIT_MS;
         }
         if (batch.answers == 1) {

@@ -22,6 +22,8 @@ final class Call {
     private static final long CHECK_INTERVAL_MS = 1000;
     private static final int SHORT_LIST_MAX = 100; // early copies of a longer list would be a considerable load
     private static final int BUSY_FACTOR = 3; // if no gateway answers, they are more likely busy than hung
+    private static final Runnable NOTHING = () -> { };
+    private static final Future<?> NO_TIMER = CompletableFuture.completedFuture(null);
 
     final Gateways gateways;
     /** The answer, or the last failure with the code 0. */
@@ -47,14 +49,14 @@ final class Call {
     private boolean atLimit; // in this round; never for a waiter, which could lose its position by a delayed retry
     private int attempts;
     private int undelivered; // attempts of a release that cannot have ended the lease
-    private Attempt latest; // or null, like the following fields
+    private Attempt latest; // or null, like the next three fields
     private Attempt previous;
     private Window.Slot slot; // for which the next attempt waits
     private Window.Slot turn; // in the gradual start
-    private Runnable leaveAdmission;
-    private Runnable leaveRetry;
-    private Future<?> timer; // of the next attempt
-    private Future<?> limit;
+    private Runnable leaveAdmission = NOTHING;
+    private Runnable leaveRetry = NOTHING;
+    private Future<?> timer = NO_TIMER; // of the next attempt
+    private Future<?> limit = NO_TIMER;
 
     private Call(Gateways gateways, Request request, long limitMs, boolean isCampaign) {
         this.gateways = gateways;
@@ -123,7 +125,7 @@ final class Call {
     /** Waits for the result. If {@code stop} completes first, this cancels the call and returns CLOSED. */
     Reply await(CompletableFuture<?> stop) throws InterruptedException {
         try {
-            Time.awaitEither(Time.FOREVER_MS, result, stop);
+            Time.await(Time.FOREVER_MS, CompletableFuture.anyOf(result, stop));
             return stop.isDone() ? Reply.closed() : result.join();
         } finally {
             cancel();
@@ -204,12 +206,12 @@ final class Call {
         begunMs = Time.now();
         stopWaiting();
         limit = Threads.after(endMs - begunMs, this::giveUp);
-        if (!needsAdmission) {
+        if (needsAdmission) {
+            turn = gateways.start.newSlot();
+            gateways.start.enter(turn, endMs, this::awaitAdmission);
+        } else {
             attemptFirst();
-            return;
         }
-        turn = gateways.start.newSlot();
-        gateways.start.enter(turn, endMs, this::awaitAdmission);
     }
 
     private void awaitAdmission() {
@@ -291,9 +293,9 @@ final class Call {
      * it is left for the end of the lease.
      */
     private boolean awaitsConnection(Target target) {
-        Gateway gateway = target.gateway();
+        Gateway gateway = target.gateway;
         return isRenewal && (gateway.poolFor(true).isConnecting(target) || gateway.forBatches.isConnecting(target))
-                && attempts >= gateways.targets().size() && !expiresWithin(2);
+                && attempts >= gateways.targets().size() && !isUrgent();
     }
 
     /** Returns whether a lease of this renewal is valid, but for less than that many hedge delays. */
@@ -381,21 +383,13 @@ final class Call {
         if (slot != null) {
             slot.leave();
         }
-        if (limit != null) {
-            limit.cancel(false);
-        }
-        if (timer != null) {
-            timer.cancel(false);
-        }
-        if (leaveAdmission != null) {
-            leaveAdmission.run();
-        }
+        limit.cancel(false);
+        timer.cancel(false);
+        leaveAdmission.run();
         if (turn != null) {
             turn.leave();
         }
-        if (leaveRetry != null) {
-            leaveRetry.run();
-        }
+        leaveRetry.run();
     }
 
     private void finish(Reply reply, boolean hasOtherCopies) {

@@ -34,9 +34,9 @@ final class Failures {
         latest.put(target, keeps ? earlier : reply);
         mostSpecific = latest.values().stream().reduce(Failures::moreSpecific).orElseThrow();
         if (reply.misconfigured()) {
-            target.gateway().noteRefusal();
+            target.gateway.noteRefusal();
         }
-        target.gateway().resolver.noteFailure(request.fields().containsKey("token"));
+        target.gateway.resolver.noteFailure(request.fields().containsKey("token"));
         // An overdue acquire may only be waiting for a handshake, and must not lead renewals off their connection.
         if (reply.fault() != Reply.Fault.SILENT || request.kind() != Request.Kind.ACQUIRE) {
             gateways.avoid(target, reply);
@@ -44,14 +44,14 @@ final class Failures {
         gateways.errors.report(reply.toException(request));
         // Only the URL decides, because a name such as localhost can have an address at which nothing ever listens.
         if (target.isAddress()) {
-            last = misconfigured.containsKey(target.gateway()) ? last : reply;
+            last = misconfigured.containsKey(target.gateway) ? last : reply;
             return;
         }
         last = reply;
         if (reply.misconfigured() && !reply.lacksKey() && !mayPass(target, reply)) {
-            misconfigured.put(target.gateway(), credentialsVersion);
+            misconfigured.put(target.gateway, credentialsVersion);
         } else {
-            misconfigured.remove(target.gateway());
+            misconfigured.remove(target.gateway);
         }
     }
 
@@ -68,7 +68,7 @@ final class Failures {
         if (reply.fault() == Reply.Fault.UNAUTHENTICATED && isEndless && gateways.credentials.hasIdentityFiles()) {
             return gateways.all.stream().anyMatch(gateway -> gateway.hasAnswered);
         }
-        return reply.isFromProxy() && target.gateway().hasAnswered;
+        return reply.isFromProxy() && target.gateway.hasAnswered;
     }
 
     /** Returns a clause for an error message, or "". After a pause of the process, any request is overdue. */

@@ -90,7 +90,7 @@ final class Gateway {
             long sentMs = Time.now();
             try {
                 HttpResponse<String> response = pool.send(target,
-                        withHeaders(target, token, request.toHttp(target.url())), handler, onConnection);
+                        withHeaders(target, token, request.toHttp(target.url)), handler, onConnection);
                 reply.complete(Reply.of(target, request, sentMs, response.statusCode(), response.body()));
             } catch (IOException | InterruptedException | RuntimeException | Error error) {
                 reply.complete(Reply.of(target, error));
@@ -130,7 +130,7 @@ final class Gateway {
 
     /** A known address keeps its target, and thus its batcher. */
     private Target targetAt(String location, List<Target> known) {
-        return known.stream().filter(target -> target.url().equals(location)).findAny()
+        return known.stream().filter(target -> target.url.equals(location)).findAny()
                 .orElseGet(() -> new Target(this, location));
     }
 

@@ -46,10 +46,10 @@ final class Gateways {
     }
 
     synchronized Target first() {
-        List<Target> addresses = preferred.gateway().resolver.alternatives();
-        preferred = addresses.contains(preferred) ? preferred : preferred.gateway().byUrl;
+        List<Target> addresses = preferred.gateway.resolver.alternatives();
+        preferred = addresses.contains(preferred) ? preferred : preferred.gateway.byUrl;
         // A load balancer that routes by the Host header can reject every address, and still serve the name.
-        if (!preferred.isAddress() && preferred.gateway().spreads
+        if (!preferred.isAddress() && preferred.gateway.spreads
                 && addresses.stream().anyMatch(address -> address.hasAnswered || address.failedMs < 0)) {
             preferred = addresses.stream().min(Comparator.comparingLong(address -> address.failedMs)).orElseThrow();
         }
@@ -72,8 +72,8 @@ final class Gateways {
     synchronized void prefer(Target target, long startedMs) {
         preferred = startedMs >= target.refusedMs ? target : preferred;
         target.hasAnswered = true;
-        target.gateway().hasAnswered = true;
-        target.gateway().resolver.noteAnswer();
+        target.gateway.hasAnswered = true;
+        target.gateway.resolver.noteAnswer();
     }
 
     /** Directs further requests away from a target that has failed. */

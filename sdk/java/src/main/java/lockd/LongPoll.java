@@ -43,7 +43,7 @@ final class LongPoll {
         }
         Target target = attempt.target;
         CompletableFuture<HttpResponse<String>> exchange = pool.http().sendAsync(
-                Pool.watched(target.gateway().withHeaders(target, attempt.token, attempt.request.toHttp(target.url())),
+                Pool.watched(target.gateway.withHeaders(target, attempt.token, attempt.request.toHttp(target.url)),
                         attempt.onConnection),
                 response -> BodySubscribers.mapping(BodySubscribers.ofString(StandardCharsets.UTF_8),
                         body -> answer(response.statusCode(), body)));

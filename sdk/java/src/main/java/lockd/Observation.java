@@ -43,7 +43,7 @@ final class Observation {
             Request request = Request.read(Request.Kind.OBSERVE,
                     revision.isEmpty() ? Map.of("name", name) : Map.of("name", name, "since", revision));
             int credentialsVersion = gateways.credentials.version.get();
-            Gateway gateway = target.gateway();
+            Gateway gateway = target.gateway;
             token = gateways.credentials.tokenFor(gateway, started, true);
             Lines lines = new Lines();
             CompletableFuture<Reply> response = gateway.send(gateway.poolFor(false), target, request, token,
@@ -70,7 +70,7 @@ final class Observation {
             }
             failures.add(target, request, failure, credentialsVersion);
             if (failures.arePermanent()) {
-                Time.awaitEither(Time.FOREVER_MS, gateways.credentials.refresh(), closed);
+                Time.await(Time.FOREVER_MS, CompletableFuture.anyOf(gateways.credentials.refresh(), closed));
             }
             if (failures.arePermanent() && !closed.isDone()) {
                 throw failures.toReport().toException(request);
@@ -94,7 +94,7 @@ final class Observation {
             String line = next.join();
             if (line.matches("id: ?[0-9]+")) {
                 id = line.substring("id:".length()).strip();
-                target.gateway().hasAnswered = true;
+                target.gateway.hasAnswered = true;
                 gateways.credentials.noteAccepted(token);
             } else if (line.startsWith("data:")) {
                 data += line.substring("data:".length());

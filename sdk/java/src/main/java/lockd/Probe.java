@@ -27,13 +27,13 @@ final class Probe {
 
     /** Starts a probe if necessary. Probes overlap, because earlier ones may be at a hung gateway. */
     boolean allowsBatches(Attempt cause) {
-        if (!succeeded && Time.now() >= dueMs && !target.gateway().closed && target.probeHandshakes.hasRoom()) {
+        if (!succeeded && Time.now() >= dueMs && !target.gateway.closed && target.probeHandshakes.hasRoom()) {
             dueMs = Time.now() + intervalMs;
             intervalMs = Math.min(2 * intervalMs, INTERVAL_MS_MAX);
             Exchange exchange = new Exchange();
             running.add(exchange);
             exchange.place.enter(() -> exchange.place.expireWithBackoff(cause.call.gateways.handshakeMs()));
-            Gateway gateway = target.gateway();
+            Gateway gateway = target.gateway;
             exchange.stream.send("?probe=true", gateway.credentials.tokenFor(gateway, true, false), new byte[0]);
         }
         return succeeded;
@@ -62,7 +62,7 @@ final class Probe {
         public void onLine(Map<?, ?> line) {
             succeeded |= Json.number(line, "accepted") == 0;
             if (succeeded) {
-                target.gateway().hasAnswered = true;
+                target.gateway.hasAnswered = true;
             }
             end();
         }

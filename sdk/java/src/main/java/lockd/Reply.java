@@ -97,7 +97,7 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, Reply.
         Fault fault = refusesList ? Fault.LIST_REFUSED : Fault.of(code);
         return new Reply(0, 0, Map.of(), new LockdException(code < SERVER_ERROR ? "PROTOCOL" : "UNREACHABLE",
                 target + ": unexpected response with HTTP status " + code + "; check that this URL leads to lockd-web",
-                null, null, fault.isOutage() || target.gateway().hasAnswered), fault);
+                null, null, fault.isOutage() || target.gateway.hasAnswered), fault);
     }
 
     /** Describes an exception of the HTTP client. The JDK has no classes for TLS alerts or a peer without TLS. */

@@ -27,8 +27,8 @@ final class Spare {
             dueMs = nowMs + INTERVAL_MS;
             Target used = gateways.first();
             Target next = gateways.after(used);
-            boolean isOther = next.gateway() != used.gateway() || used.gateway().spreads; // not just another family
-            if (isOther && next.url().startsWith("https:") && next.handshakesFor(true).hasRoom()) {
+            boolean isOther = next.gateway != used.gateway || used.gateway.spreads; // not just another family
+            if (isOther && next.url.startsWith("https:") && next.handshakesFor(true).hasRoom()) {
                 Window.Slot place = next.handshakesFor(true).newSlot();
                 place.enter(() -> send(next, place));
             }
@@ -38,7 +38,7 @@ final class Spare {
     /** A failure is not reported. The gateway may be back by the time that it is needed. */
     private void send(Target target, Window.Slot place) {
         place.expireWithBackoff(gateways.handshakeMs());
-        CompletableFuture<Reply> result = target.gateway().send(target.gateway().poolFor(true), target,
+        CompletableFuture<Reply> result = target.gateway.send(target.gateway.poolFor(true), target,
                 Request.READY, new Credentials.Token(null, 0), BodyHandlers.replacing(""), () -> { });
         Threads.after(Attempt.TIMEOUT_MS, () -> result.cancel(true));
         result.whenComplete((reply, cancelled) -> Threads.LOOP.execute(() -> {

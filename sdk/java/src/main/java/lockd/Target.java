@@ -6,6 +6,8 @@ import java.util.concurrent.LinkedBlockingQueue;
 
 /** Where an attempt goes: a gateway's own URL, or that URL with one of the addresses of its DNS name. */
 final class Target {
+    final Gateway gateway;
+    final String url;
     final Batcher batcher = new Batcher(this);
     final Window probeHandshakes;
     final Window urgentHandshakes; // of renewals at the end of their leases
@@ -15,8 +17,6 @@ final class Target {
     long failedMs = -1; // of the latest failure
     long refusedMs = -1; // of the latest failure other than silence
 
-    private final Gateway gateway;
-    private final String url;
     private final Window holderHandshakes;
     private final Window otherHandshakes;
 
@@ -32,14 +32,6 @@ final class Target {
 
     Window handshakesFor(boolean isHolder) {
         return isHolder ? holderHandshakes : otherHandshakes;
-    }
-
-    Gateway gateway() {
-        return gateway;
-    }
-
-    String url() {
-        return url;
     }
 
     boolean isAddress() {

@@ -44,12 +44,6 @@ final class Time {
         }
     }
 
-    /** Waits until one of two futures has completed, or until the timeout. */
-    static void awaitEither(long timeoutMs, CompletableFuture<?> first, CompletableFuture<?> second)
-            throws InterruptedException {
-        await(timeoutMs, CompletableFuture.anyOf(first, second));
-    }
-
     /** Like {@link #await}, but an interrupt only sets the thread's flag. */
     static boolean awaitUninterruptibly(long timeoutMs, CompletableFuture<?> future) {
         long until = now() + timeoutMs;

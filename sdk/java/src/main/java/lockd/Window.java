@@ -78,8 +78,8 @@ class Window {
         }
 
         private void change(State next) {
-            count(state, -1);
-            count(next, 1);
+            admitted += (next == State.ADMITTED ? 1 : 0) - (state == State.ADMITTED ? 1 : 0);
+            overdue += (next == State.OVERDUE ? 1 : 0) - (state == State.OVERDUE ? 1 : 0);
             state = next;
         }
     }
@@ -106,14 +106,6 @@ class Window {
         idle = isAnswer ? idle + 1 : 0;
         answeredMs = isAnswer ? Time.now() : answeredMs;
         admit();
-    }
-
-    private void count(State state, int difference) {
-        if (state == State.ADMITTED) {
-            admitted += difference;
-        } else if (state == State.OVERDUE) {
-            overdue += difference;
-        }
     }
 
     /** Thousands of requests in a row can leave as soon as they are admitted, so this must not recurse. */
