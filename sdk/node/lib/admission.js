@@ -11,19 +11,35 @@ const ADMISSION_MS = 1000; // an unanswered acquire then makes room for another
 const BEHIND_MS = 2000;
 const RETRIES_MAX = 4;
 const RETRY_MS = 100;
+const START_MS = 30000; // from a client's first acquire
+const TURN_MS = 5000; // like ADMISSION_MS, for a turn in the gradual start
+const PROMPT_MS = 100;
+const SMALL_BURST = 8;
+const WAITING_PER_PLACE = 32; // a large burst must also progress over a link on which no response is prompt
 
 /** @typedef {() => void} Leave must be called when the acquire has its first answer */
 
-/** Limits the new acquires of a client, so that they cannot take the time that its renewals need. */
+/**
+ * Limits the new acquires of a client, so that they cannot take the time that its renewals need. Before that, the
+ * gradual start adapts the number of a new client's unanswered acquires to the response times. Clients that start
+ * together would otherwise repeat thousands of overdue requests, and open a connection for each.
+ */
 class Admission {
-  constructor() {
-    this.admitted = 0;
-    this.admittedWhileBehind = 0;
-    this.behindUntil = -Infinity;
-    /** @type {Set<(leave: Leave) => void>} in the order of arrival */
-    this.queue = new Set();
-    this.retries = new Window(RETRIES_MAX);
-  }
+  /** @type {Set<Leave>} */
+  admitted = new Set();
+  admittedWhileBehind = 0;
+  behindUntil = -Infinity;
+  /** @type {Set<(leave: Leave) => void>} in the order of arrival */
+  queue = new Set();
+  retries = new Window(RETRIES_MAX);
+
+  startEnd = Infinity;
+  turnsMax = 1;
+  fastestMs = Infinity;
+  /** @type {Set<Leave>} */
+  turns = new Set();
+  /** @type {Set<() => void>} in the order of arrival */
+  startQueue = new Set();
 
   /**
    * Admits a further round through the gateways for an acquire that a limit has refused. The back-off of each call
@@ -67,21 +83,18 @@ class Admission {
 
   /** @returns {Leave | undefined} */
   admit() {
-    if (this.admitted === ADMITTED_MAX) return undefined;
+    if (this.admitted.size === ADMITTED_MAX) return undefined;
     const isBehind = now() < this.behindUntil;
     if (isBehind && this.admittedWhileBehind === ADMITTED_MAX_IF_BEHIND) return undefined;
-    this.admitted++;
     if (isBehind) this.admittedWhileBehind++;
-    let hasLeft = false;
     const leave = () => {
-      if (hasLeft) return;
-      hasLeft = true;
+      if (!this.admitted.delete(leave)) return;
       cancelTimer();
-      this.admitted--;
       if (isBehind) this.admittedWhileBehind--;
       this.admitQueued();
     };
     const cancelTimer = onTimeout(ADMISSION_MS, leave);
+    this.admitted.add(leave);
     return leave;
   }
 
@@ -91,6 +104,53 @@ class Admission {
       if (!leave) return;
       this.queue.delete(resolve);
       resolve(leave);
+    }
+  }
+
+  /**
+   * Waits for the gradual start, or until the scope is aborted. A call that could run out of time does not wait.
+   * @param {number} callEnd
+   * @param {import('./cancellation').Scope} scope
+   * @returns {Promise<(responseMs: number) => void>} takes the duration of the first response
+   */
+  awaitTurn(callEnd, scope) {
+    this.startEnd = Math.min(this.startEnd, now() + START_MS);
+    return new Promise(resolve => {
+      if (now() >= this.startEnd || callEnd < now() + START_MS + TURN_MS) return resolve(() => {});
+      const grant = () => {
+        const leave = (responseMs = Infinity) => {
+          if (!this.turns.delete(leave)) return;
+          cancelTimer();
+          if (responseMs < Infinity) this.noteResponse(responseMs);
+          this.grantTurns();
+        };
+        const cancelTimer = onTimeout(TURN_MS, leave);
+        this.turns.add(leave);
+        scope.onAbort(leave);
+        resolve(leave);
+      };
+      this.startQueue.add(grant);
+      scope.onAbort(() => this.startQueue.delete(grant) && resolve(() => {}));
+      return this.grantTurns();
+    });
+  }
+
+  /** @param {number} responseMs */
+  noteResponse(responseMs) {
+    const isFirst = this.fastestMs === Infinity;
+    // A small burst has only waited for the connection. A response as slow as the fastest shows distance, not load.
+    if (isFirst && this.startQueue.size < SMALL_BURST) this.turnsMax += this.startQueue.size;
+    else if (responseMs < PROMPT_MS || !isFirst && responseMs <= 1.1 * this.fastestMs) this.turnsMax++;
+    else if (this.turnsMax > 1) this.turnsMax--;
+    this.fastestMs = Math.min(this.fastestMs, responseMs);
+  }
+
+  grantTurns() {
+    for (const grant of this.startQueue) {
+      const limit = Math.max(this.turnsMax, Math.floor(this.startQueue.size / WAITING_PER_PLACE));
+      if (this.turns.size >= limit && now() < this.startEnd) return;
+      this.startQueue.delete(grant);
+      grant();
     }
   }
 }

@@ -7,7 +7,6 @@ const {Scope, waitFor} = require('./cancellation');
 const {now} = require('./clock');
 const {LockdError, because, printable} = require('./error');
 const {Gateway} = require('./gateway');
-const {GradualStart} = require('./gradual_start');
 const {RecentWaits} = require('./recent_waits');
 const {Reloader} = require('./reloader');
 const {Scheduler} = require('./scheduler');
@@ -65,7 +64,6 @@ class Cluster {
     this.targets = new Targets(createGateways(options, this.reloader));
     this.windows = {acquire: new Window(), renew: new Window(), release: new Window()};
     this.admission = new Admission();
-    this.gradualStart = new GradualStart();
     this.isLent = false; // an acquire uses the connections of holders
     this.recentWaits = new RecentWaits();
     this.scheduler = new Scheduler(this);
@@ -110,7 +108,7 @@ class Cluster {
     while (this.pending.size > 0 && !limit.aborted) await waitFor(Promise.allSettled(this.pending), Infinity, limit);
     limit.abort();
     this.background.abort();
-    for (const gateway of this.targets.gateways) gateway.closeIdleConnections();
+    for (const pool of this.targets.gateways.flatMap(gateway => gateway.pools)) pool.closeIdle();
   }
 
   /**

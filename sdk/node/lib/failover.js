@@ -241,7 +241,7 @@ class Call {
       if (!attempt.isSkipped) this.failures.add(target, noResponse(), this.request.path !== ACQUIRE);
       const {gateway, address} = target;
       const pool = line ? line.batch?.message.pool ?? gateway.forHolders : gateway.poolFor(this.request, address);
-      pool.stateOf(target.address ?? target.gateway.host).overdue = attempt.sent;
+      pool.stateOf(address ?? gateway.host).overdue = attempt.sent;
       if (this.attempts % this.cluster.targets.all().length === 0 && !this.request.persistent)
         this.hedgeDelayMs = Math.min(2 * this.hedgeDelayMs, MAX_HEDGE_DELAY_MS);
       this.next();

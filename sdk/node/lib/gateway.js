@@ -173,6 +173,7 @@ class Gateway {
     // Waiters occupy connections for seconds, so renewals, releases and batches have their own.
     this.forWaiters = new Pool(this.protocol, options);
     this.forHolders = new Pool(this.protocol, options);
+    this.pools = [this.forWaiters, this.forHolders];
     /** @type {Map<string | undefined, import('./batcher').Batcher>} by address */
     this.batchers = new Map();
     this.countTargets = () => 1; // of the client; Targets sets it
@@ -183,7 +184,7 @@ class Gateway {
 
   /** @param {import('node:tls').SecureContext | undefined} secureContext */
   useTls(secureContext) {
-    if (this.protocol === https) for (const pool of [this.forWaiters, this.forHolders]) pool.useTls(secureContext);
+    if (this.protocol === https) for (const pool of this.pools) pool.useTls(secureContext);
   }
 
   /**
@@ -333,11 +334,6 @@ class Gateway {
     return within(scopes, ATTEMPT_TIMEOUT_MS, scope => this.exchange({
       path: 'readyz', type: 'ping', pool: this.forHolders, renews: false, isOngoing: true, turn: {scope, progress: 0},
     }, address, scope).then(readJson));
-  }
-
-  closeIdleConnections() {
-    this.forWaiters.closeIdle();
-    this.forHolders.closeIdle();
   }
 }
 

@@ -14,10 +14,8 @@ const FIRST_POLL_MS_MAX = 200;
  * contended. One further acquire of that lock can therefore skip the short poll.
  */
 class RecentWaits {
-  constructor() {
-    /** @type {{name: string, lengthMs: number, ended: number}[]} oldest first */
-    this.waits = [];
-  }
+  /** @type {{name: string, lengthMs: number, ended: number}[]} oldest first */
+  waits = [];
 
   /**
    * @param {string} name

@@ -182,8 +182,7 @@ class Reloader {
   endMigration() {
     if (this.#current.migrationEnd === undefined) return;
     this.#current = {...this.#current, migrationEnd: undefined};
-    for (const {forWaiters, forHolders} of this.#cluster.targets.gateways)
-      for (const pool of [forWaiters, forHolders]) pool.endMigration();
+    for (const pool of this.#cluster.targets.gateways.flatMap(gateway => gateway.pools)) pool.endMigration();
   }
 }
 

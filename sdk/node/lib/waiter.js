@@ -123,7 +123,7 @@ class Waiter {
   async poll(scope) {
     this.id = randomUUID();
     this.mayBeQueued = this.mayArrive = false;
-    const {admission, gradualStart, recentWaits} = this.cluster;
+    const {admission, recentWaits} = this.cluster;
     const began = now();
     // The later polls leave time for a failover before the queue position expires.
     const longPollMs = Math.min(this.expectedTtlMs, QUEUE_TTL_MS) / 3;
@@ -131,7 +131,7 @@ class Waiter {
     if (pollMs > SHORT_POLL_MS && !this.permit.request()) pollMs = SHORT_POLL_MS;
     // A long poll would keep its place in the admission for as long as it waits.
     const isLong = this.limitPoll(pollMs) > SHORT_POLL_MS;
-    const leaveStart = isLong ? () => {} : await gradualStart.enter(this.callEnd, scope);
+    const leaveStart = isLong ? () => {} : await admission.awaitTurn(this.callEnd, scope);
     const leaveAdmission = isLong ? () => {} : admission.tryEnter() ?? await admission.wait(this.name, scope);
     let warning = ''; // why the wait may be long
     let lateToken = ''; // of the previous response, if its grant was too late to be used

@@ -10,9 +10,9 @@ const {WINDOW_SIZE} = require('./descriptors');
  * request. A request also leaves after a time, so that a stalled gateway or Raft group delays others only briefly.
  */
 class Window {
-  constructor(size = WINDOW_SIZE, stayMs = 250) {
+  constructor(size = WINDOW_SIZE) {
     this.size = size;
-    this.stayMs = stayMs;
+    this.stayMs = 250;
     this.free = size;
     this.overdue = 0; // requests that have left, but are still unanswered
     /** @type {Set<Send>} in the order of arrival */
