@@ -120,7 +120,7 @@ func (a *admission) endTurn(took time.Duration) {
 	case took == never:
 	case a.fastest == never && a.queue.Len() < smallBurst: // so far, these calls would have waited for the connection
 		a.limit += a.queue.Len()
-	case took < promptTime || a.fastest != never && took <= a.fastest+a.fastest/10: // distance, not load
+	case took < promptTime || (took-a.fastest).Abs() <= took/10: // distance, not load
 		a.limit++
 	case a.limit > 1:
 		a.limit--

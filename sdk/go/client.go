@@ -120,6 +120,7 @@ func New(config Config) (*Client, error) {
 			return nil, fmt.Errorf("lockd: the bearer token would reach %s in clear text; use https://, or set "+
 				"AllowPlaintext or LOCKD_ALLOW_PLAINTEXT=1 if the network encrypts the traffic", g.url)
 		}
+		g.peers = &c.gateways
 		c.gateways.all = append(c.gateways.all, g)
 	}
 	if all := c.gateways.all; config.ShuffleGateways {

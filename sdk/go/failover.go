@@ -83,7 +83,7 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 		a := &attempt{client: c, ctx: ofAttempts, request: r, route: t.route(poolPath), sent: now(), results: results}
 		a.callEnded, a.isLongPoll = ctx.Done(), r.wait > shortPoll && !r.lacksPermit
 		targets := len(c.gateways.targets())
-		if a.hasAlternative = targets > 1; r.endsWithin(2) {
+		if r.endsWithin(2) {
 			a.urgentStay = r.hedgeDelay / 4 * time.Duration(targets)
 		}
 		isGathered := r.lacksPermit && r.wait > shortPoll && c.batcherFor(a.target).gather(a)

@@ -19,7 +19,8 @@ import (
 // A gateway is one URL of the configuration.
 type gateway struct {
 	url       string
-	isExposed bool // requests leave the host without TLS
+	peers     *gateways // all those of the client
+	isExposed bool      // requests leave the host without TLS
 	resolver  resolver
 	// Waiters occupy connections for seconds, so renewals, releases and batches have their own.
 	forWaiters, forHolders *pool
@@ -74,14 +75,13 @@ func (t target) String() string {
 type route struct {
 	target
 	*lane
-	pool           *pool
-	isNew          bool // as in request
-	isBatch        bool
-	credentials    *credentials // with which the request was last sent, if they come from files
-	callEnded      <-chan struct{}
-	isLongPoll     bool          // it fails instead of waiting for a place
-	hasAlternative bool          // the client has other targets
-	urgentStay     time.Duration // for the handshake of a renewal at the end of its lease; otherwise 0
+	pool        *pool
+	isNew       bool // as in request
+	isBatch     bool
+	credentials *credentials // with which the request was last sent, if they come from files
+	callEnded   <-chan struct{}
+	isLongPoll  bool          // it fails instead of waiting for a place
+	urgentStay  time.Duration // for the handshake of a renewal at the end of its lease; otherwise 0
 	// The lane's latest response before the request got its connection, or never while it waits for one.
 	waitedUntil atomic.Int64
 	connected   atomic.Int64 // when it first got one, or 0; no copy was sent before

@@ -109,7 +109,7 @@ func detached(dial dialFunc) dialFunc {
 		places, stay := r.handshakes, handshakeTime
 		if r.urgentStay > 0 {
 			places, stay = r.urgent, r.urgentStay
-		} else if r.hasAlternative {
+		} else if len(r.gateway.peers.targets()) > 1 {
 			stay *= 4 // otherwise only another connection can lead past a hung gateway, as behind a load balancer
 		}
 		if !places.tryEnter() {

@@ -307,8 +307,10 @@ def last_handshakes(run: Run) -> None:
         relay.freeze(hangs=10_000)
     time.sleep(0.75 * TTL_MS / 1000)
     for driver, relay in zip(drivers, relays):
-        # Each URL gets two ordinary handshakes at most, and one per 500 ms in the last 2 s, including both ends.
-        assert 0 < (count := sum(at > frozen_at for at in relay.arrivals)) <= 14, f"{driver.id} has begun {count}"
+        # Each URL gets one ordinary handshake in 2 s at most, and an urgent one every 500 ms, including both ends.
+        times = [at for at in relay.arrivals if at > frozen_at]
+        count = max(sum(0 <= at - first < 2 for at in times) for first in times)
+        assert count <= 12, f"{driver.id} has begun {count} handshakes within 2 s"
         driver.kill()
 
 

@@ -140,7 +140,7 @@ class Admission {
     const isFirst = this.fastestMs === Infinity;
     // A small burst has only waited for the connection. A response as slow as the fastest shows distance, not load.
     if (isFirst && this.startQueue.size < SMALL_BURST) this.turnsMax += this.startQueue.size;
-    else if (responseMs < PROMPT_MS || !isFirst && responseMs <= 1.1 * this.fastestMs) this.turnsMax++;
+    else if (responseMs < PROMPT_MS || Math.abs(responseMs - this.fastestMs) <= responseMs / 10) this.turnsMax++;
     else if (this.turnsMax > 1) this.turnsMax--;
     this.fastestMs = Math.min(this.fastestMs, responseMs);
   }

@@ -90,7 +90,7 @@ class GradualStart(Window):
             if self._fastest == math.inf and (waiting := len(self._lanes.get(None, ()))) < _SMALL_BURST:
                 self._limit += waiting  # so far, these calls would have waited for the connection
             else:  # a time close to the fastest is due to distance, not load
-                is_prompt = took < _PROMPT_SECONDS or took <= 1.1 * self._fastest < math.inf
+                is_prompt = took < _PROMPT_SECONDS or abs(took - self._fastest) <= took / 10
                 self._limit = max(1, self._limit + (1 if is_prompt else -1))
             self._fastest = min(self._fastest, took)
             self.leave(key)

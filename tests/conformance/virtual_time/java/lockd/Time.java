@@ -24,10 +24,6 @@ final class Time {
         return future.isDone();
     }
 
-    static void awaitEither(long timeoutMs, CompletableFuture<?> first, CompletableFuture<?> second) {
-        await(timeoutMs, CompletableFuture.anyOf(first, second));
-    }
-
     static boolean awaitUninterruptibly(long timeoutMs, CompletableFuture<?> future) {
         return await(timeoutMs, future);
     }

@@ -36,7 +36,7 @@ final class GradualStart extends Window {
         boolean isFirst = fastestMs == Time.FOREVER_MS;
         if (isFirst && waiting.size() < SMALL_BURST) {
             size += waiting.size(); // so far, these calls would have waited for the connection
-        } else if (tookMs < PROMPT_MS || !isFirst && tookMs <= fastestMs + fastestMs / 10) { // distance, not load
+        } else if (tookMs < PROMPT_MS || Math.abs(tookMs - fastestMs) <= tookMs / 10) { // distance, not load
             size++;
         } else {
             size = Math.max(1, size - 1);
