@@ -21,6 +21,7 @@ const (
 	startTime           = 30 * time.Second // from a client's first acquire
 	startStay           = 5 * time.Second  // like admissionTime, for a turn in the gradual start
 	promptTime          = 100 * time.Millisecond
+	slowTime            = 400 * time.Millisecond
 	smallBurst          = 8
 	waitingPerSlot      = 32 // a large burst must also progress over a link on which no response is prompt
 )
@@ -124,6 +125,9 @@ func (a *admission) endTurn(took time.Duration) {
 		a.limit++
 	case a.limit > 1:
 		a.limit--
+	case took > slowTime && a.queue.Len() > 0: // even one at a time is too much
+		a.turns++
+		time.AfterFunc(shorter(2*took, startStay), func() { a.endTurn(never) })
 	}
 	a.fastest = shorter(a.fastest, took)
 	a.grantTurnsLocked()

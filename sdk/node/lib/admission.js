@@ -14,6 +14,7 @@ const RETRY_MS = 100;
 const START_MS = 30000; // from a client's first acquire
 const TURN_MS = 5000; // like ADMISSION_MS, for a turn in the gradual start
 const PROMPT_MS = 100;
+const SLOW_MS = 400;
 const SMALL_BURST = 8;
 const WAITING_PER_PLACE = 32; // a large burst must also progress over a link on which no response is prompt
 
@@ -142,6 +143,11 @@ class Admission {
     if (isFirst && this.startQueue.size < SMALL_BURST) this.turnsMax += this.startQueue.size;
     else if (responseMs < PROMPT_MS || Math.abs(responseMs - this.fastestMs) <= responseMs / 10) this.turnsMax++;
     else if (this.turnsMax > 1) this.turnsMax--;
+    else if (responseMs > SLOW_MS && this.startQueue.size > 0) { // even one at a time is too much
+      const pause = () => this.turns.delete(pause) && this.grantTurns();
+      this.turns.add(pause);
+      onTimeout(Math.min(2 * responseMs, TURN_MS), pause);
+    }
     this.fastestMs = Math.min(this.fastestMs, responseMs);
   }
 

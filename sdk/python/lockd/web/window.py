@@ -13,7 +13,7 @@ from lockd.core.callbacks import Job
 from lockd.core.clock import now
 
 SIZE = 32
-_START_SECONDS, _START_STAY, _PROMPT_SECONDS, _SMALL_BURST = 30, 5, 0.1, 8
+_START_SECONDS, _START_STAY, _PROMPT_SECONDS, _SLOW_SECONDS, _SMALL_BURST = 30, 5, 0.1, 0.4, 8
 
 
 class Window:
@@ -87,11 +87,16 @@ class GradualStart(Window):
 
     def note_response(self, key: object, took: float) -> None:
         if key in self._inside:
-            if self._fastest == math.inf and (waiting := len(self._lanes.get(None, ()))) < _SMALL_BURST:
+            waiting = len(self._lanes.get(None, ()))
+            if self._fastest == math.inf and waiting < _SMALL_BURST:
                 self._limit += waiting  # so far, these calls would have waited for the connection
-            else:  # a time close to the fastest is due to distance, not load
-                is_prompt = took < _PROMPT_SECONDS or abs(took - self._fastest) <= took / 10
-                self._limit = max(1, self._limit + (1 if is_prompt else -1))
+            elif took < _PROMPT_SECONDS or abs(took - self._fastest) <= took / 10:  # distance, not load
+                self._limit += 1
+            elif self._limit > 1:
+                self._limit -= 1
+            elif took > _SLOW_SECONDS and waiting:  # even one at a time is too much
+                pause, seconds = object(), min(2 * took, _START_STAY)
+                self._inside[pause] = asyncio.get_running_loop().call_later(seconds, self.leave, pause)
             self._fastest = min(self._fastest, took)
             self.leave(key)
 

@@ -9,6 +9,7 @@ final class GradualStart extends Window {
     private static final long DURATION_MS = 30_000; // from the first acquire
     private static final long TURN_MS = 5000; // an unanswered acquire then makes room for another
     private static final long PROMPT_MS = 100;
+    private static final long SLOW_MS = 400;
     private static final int SMALL_BURST = 8;
     private static final int WAITING_PER_SLOT = 32; // a large burst must progress even if no response is prompt
 
@@ -38,8 +39,14 @@ final class GradualStart extends Window {
             size += waiting.size(); // so far, these calls would have waited for the connection
         } else if (tookMs < PROMPT_MS || Math.abs(tookMs - fastestMs) <= tookMs / 10) { // distance, not load
             size++;
-        } else {
-            size = Math.max(1, size - 1);
+        } else if (size > 1) {
+            size--;
+        } else if (tookMs > SLOW_MS && !waiting.isEmpty()) { // even one at a time is too much
+            size--;
+            Threads.after(Math.min(2 * tookMs, TURN_MS), () -> {
+                size++;
+                admit();
+            });
         }
         fastestMs = Math.min(fastestMs, tookMs);
     }

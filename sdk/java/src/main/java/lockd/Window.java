@@ -109,7 +109,7 @@ class Window {
     }
 
     /** Thousands of requests in a row can leave as soon as they are admitted, so this must not recurse. */
-    private void admit() {
+    void admit() {
         if (admitting) {
             return;
         }
