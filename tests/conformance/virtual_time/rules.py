@@ -292,11 +292,12 @@ def gradual_start(simulate):
     def rounds(times):
         return len([ms for ms in gaps(times) if ms > 20]) + 1
 
-    # Under load, the response times vary. The client then has one request at a time.
+    # Under load, the times vary. The client then has one request at a time, and pauses after a slow one.
     loaded = [900, 200, 500, 700, 350, 600, 300, 800]
     delays = [900, 700, 150, *loaded]
     expected = [ms * 3 if ms > 400 else ms for ms in delays]
-    assert all(0 <= ms - least < 10 for ms, least in zip(gaps(times := starts(12, delays)), expected)), times
+    times = starts(12, delays)
+    assert all(0 <= ms - least < 10 for ms, least in zip(gaps(times), expected)), times
     # Prompt responses, and those that are only far away, double the number in each round.
     assert rounds(times := starts(31, [50])) == 5, times
     assert rounds(times := starts(32, [400])) == 6, times
