@@ -8,6 +8,8 @@ enum {
 	/* Longer than the timeout of a read, so that a retry succeeds, and than the pause between two moves. */
 	STANDBY_AWAKE_ELECTIONS = 2 * QUERY_ELECTIONS_MAX,
 	STANDBY_STATS_US = 1000 * 1000,
+	/* A group counts as unavailable after this many maximum election timeouts without a leader. */
+	SILENT_ELECTIONS_MAX = 2,
 };
 
 static bool standby_is_member(const struct replica *replica, const struct raft_member *member) {
@@ -119,13 +121,22 @@ static bool standby_is_recent(const struct node *node, raft_usec at) {
 	return at > 0 && node->clocks.boot - at <= node->config.timing.election_min;
 }
 
+bool group_is_available(const struct replica *replica) {
+	const struct node *node = replica->node;
+	raft_usec patience = SILENT_ELECTIONS_MAX * node->config.timing.election_max;
+	raft_usec contact = replica->bystander.is ? replica->bystander.latest.at : replica->contact;
+	raft_usec began = replica->created > 0 ? replica->created : node->started;
+
+	return contact > 0 ? node->clocks.boot - contact <= patience : node->clocks.mono - began <= patience;
+}
+
 bool bystander_is_behind(const struct replica *replica) {
 	return replica->bystander.is && !standby_is_recent(replica->node, replica->contact);
 }
 
 uint32_t bystander_find_leader(const struct replica *replica) {
 	if ((replica->bystander.is && !standby_is_recent(replica->node, replica->bystander.latest.at)) ||
-	    (replica->group != NODE_GROUP_MEMBERS && !replica->leading && !group_sync_is_available(replica)))
+	    (replica->group != NODE_GROUP_MEMBERS && !replica->leading && !group_is_available(replica)))
 		return 0;
 	return replica->status.leader;
 }

@@ -56,6 +56,8 @@ void bystander_hear(struct replica *replica, const Peer__Message *in);
 void bystander_advance(struct replica *replica);
 /* Whether this replica is a standby whose state is older than the minimum election timeout. */
 bool bystander_is_behind(const struct replica *replica);
+/* Whether the node has heard from the group's leader, or has started it, within the time that an election can take. */
+bool group_is_available(const struct replica *replica);
 /* Returns the group's leader, or 0. A learner never campaigns, so Raft alone would keep reporting a failed leader. */
 uint32_t bystander_find_leader(const struct replica *replica);
 

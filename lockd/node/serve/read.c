@@ -432,7 +432,7 @@ bool read_serve(struct replica *replica, const struct query *query) {
 		return true;
 	if (access_check_read(replica, query->asker.connection, request) == LOCKD_OK)
 		read_answer(replica, query, request);
-	else if (query->proved || !group_sync_is_available(replica))
+	else if (query->proved || !group_is_available(replica))
 		access_deny(replica, query->asker.connection, query->asker.id, request);
 	else
 		return false;

@@ -11,8 +11,6 @@
 
 enum {
 	SYNC_RULES_PER_COMMAND = 64,
-	/* A group counts as unavailable after this many maximum election timeouts without a leader. */
-	SYNC_ELECTIONS_MAX = 2,
 	/* The reply waits for this many at most, so that it arrives within the default timeout of lockctl. */
 	SYNC_REPLY_ELECTIONS_MAX = 5,
 };
@@ -138,15 +136,6 @@ void group_sync_session_opened(struct replica *replica, state_session_id id) {
 
 /* ---- Replies ---- */
 
-bool group_sync_is_available(const struct replica *replica) {
-	const struct node *node = replica->node;
-	raft_usec patience = SYNC_ELECTIONS_MAX * node->config.timing.election_max;
-	raft_usec contact = replica->bystander.is ? replica->bystander.latest.at : replica->contact;
-	raft_usec began = replica->created > 0 ? replica->created : node->started;
-
-	return contact > 0 ? node->clocks.boot - contact <= patience : node->clocks.mono - began <= patience;
-}
-
 /* "Not found" also claims that the rule or session is gone everywhere, and it answers a repeated request. */
 static bool sync_claims_effect(int status) {
 	return status == LOCKD_OK || status == LOCKD_NOT_FOUND || status == LOCKD_SESSION_EXPIRED;
@@ -176,7 +165,7 @@ static bool sync_try_reply(struct replica *replica, const struct sync_reply *wai
 		if (has->rules_version >= waiting->goal.rules_version &&
 		    has->terminations >= waiting->goal.terminations)
 			continue;
-		if (group_sync_is_available(other) && node->clocks.mono < waiting->deadline)
+		if (group_is_available(other) && node->clocks.mono < waiting->deadline)
 			return false;
 		missing[n_missing++] = other->group;
 	}

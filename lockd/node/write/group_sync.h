@@ -24,8 +24,6 @@ void group_sync_deinit(struct group_sync *sync);
 /* Whether the node knows that this group takes its access rules from group 1, and whether its copy is out of date. */
 bool group_sync_follows(const struct replica *replica);
 bool group_sync_rules_are_stale(const struct replica *replica);
-/* Whether the node has heard from the group's leader, or has started it, within the time that an election can take. */
-bool group_sync_is_available(const struct replica *replica);
 
 /* Requires a leader that is ready. */
 void group_sync_advance(struct replica *replica);

@@ -72,9 +72,9 @@ static void test_group_sync__a_new_group_gets_the_time_for_its_first_election(vo
 	cluster_post_found(&cluster, 1);
 	cluster_settle(&cluster);
 	second = node_find_replica(cluster_node(&cluster, 1)->node, 2);
-	assert_true(group_sync_is_available(second));
+	assert_true(group_is_available(second));
 	cluster_advance(&cluster, 5 * SECOND);
-	assert_false(group_sync_is_available(second));
+	assert_false(group_is_available(second));
 	two_groups_end();
 }
 
