@@ -177,7 +177,11 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 			onRefusal: leaveStart}, minBackoff
 		r, err := w.client.call(ctx, next)
 		if err == errNoPlace {
-			next.lacksPermit, pause, w.mayArrive = true, shortPollInterval, w.mayArrive || r.repeated
+			if w.mayArrive = w.mayArrive || r.repeated; areWaitersMany() {
+				next.lacksPermit, pause = true, shortPollInterval
+			} else {
+				next.wait = shortPoll
+			}
 			r, err = w.client.call(ctx, next)
 		}
 		if err == nil {

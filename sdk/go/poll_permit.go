@@ -59,6 +59,13 @@ func (p *pollPermit) release() {
 	}
 }
 
+// areWaitersMany reports whether batches of long polls would save more connections than they and their probe need.
+func areWaitersMany() bool {
+	pollPermits.Lock()
+	defer pollPermits.Unlock()
+	return pollPermits.granted >= smallBurst
+}
+
 func grantPollPermitLocked() {
 	if first := pollPermits.queue.Front(); first != nil && pollPermits.granted < longPollsMax {
 		pollPermits.granted++

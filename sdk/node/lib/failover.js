@@ -6,6 +6,7 @@ const {at, now, onTimeout} = require('./clock');
 const {LockdError, noResponse} = require('./error');
 const {Failures, isAtLimit, isThrottled, isUnrouted, refusesList} = require('./failures');
 const {ACQUIRE, RELEASE, RENEW, SHORT_POLL_MS, endsWithin} = require('./gateway');
+const {areWaitersMany} = require('./poll_permit');
 const {isSame} = require('./targets');
 
 /** @typedef {import('./gateway').Response} Response */
@@ -106,7 +107,7 @@ class Call {
     request.lacksConnection = !target.gateway.poolFor(request).hasRoom(target.address ?? target.gateway.host);
     if (!request.lacksPermit && !request.lacksConnection) return false;
     const batcher = cluster.batcherFor(target);
-    const line = batcher.gather(request, this.scope);
+    const line = request.lacksPermit || areWaitersMany() ? batcher.gather(request, this.scope) : undefined;
     if (line) this.track({target, batcher, line, sent: now(), overdue: false});
     request.waitMs = Math.min(request.waitMs ?? 0, SHORT_POLL_MS);
     return line !== undefined;

@@ -3,6 +3,8 @@
 const {waitFor} = require('./cancellation');
 const {LONG_POLLS_MAX} = require('./descriptors');
 
+const MANY_WAITERS = 8;
+
 // All clients share these, like the descriptors.
 /** @type {Set<PollPermit>} */
 const granted = new Set();
@@ -39,4 +41,6 @@ class PollPermit {
   }
 }
 
+/** Returns whether batches of long polls would save more connections than they and their probe need. */
+exports.areWaitersMany = () => granted.size >= MANY_WAITERS;
 exports.PollPermit = PollPermit;

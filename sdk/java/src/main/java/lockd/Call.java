@@ -265,7 +265,7 @@ final class Call {
     private void attempt() {
         Attempt poll = request.isLongPoll() ? newAttempt() : null;
         if (poll != null && (lacksPermit || !poll.handshakes.hasRoom())) {
-            if (poll.gather()) {
+            if ((lacksPermit || PollPermit.areWaitersMany()) && poll.gather()) {
                 track(poll);
                 return;
             }

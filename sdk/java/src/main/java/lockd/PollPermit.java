@@ -10,6 +10,7 @@ import java.util.concurrent.CompletableFuture;
  * All clients share them, like the descriptors.
  */
 final class PollPermit {
+    private static final int MANY_WAITERS = 8;
     /** Its monitor protects all state. Removal from it needs no memory. */
     private static final Queue<PollPermit> QUEUE = new LinkedList<>();
     private static int free = Descriptors.LONG_POLLS_MAX;
@@ -17,6 +18,13 @@ final class PollPermit {
     private final CompletableFuture<Void> granted = new CompletableFuture<>();
     private CompletableFuture<?> grantedOrStopped; // or null
     private boolean requested;
+
+    /** Returns whether batches of long polls would save more connections than they and their probe need. */
+    static boolean areWaitersMany() {
+        synchronized (QUEUE) {
+            return Descriptors.LONG_POLLS_MAX - free >= MANY_WAITERS;
+        }
+    }
 
     /** Returns whether the permit is granted. Otherwise it stays queued until release(). */
     boolean request() {
