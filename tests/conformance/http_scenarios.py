@@ -238,11 +238,11 @@ def dead_connections(run):
         assert run.cluster.is_held(f"{driver.name}/0"), f"{driver.id} has lost its lock"
 
 
-def hold_through_relays(run, ttl_ms):
+def hold_through_relays(run, ttl_ms, paths=("",)):
     """Returns a holder for each language, which has renewed its lease over HTTPS, and the relay of each."""
     relays = [run.enter_context(Relay(run.cluster.gateways[1].port, per_second=150)) for _ in run.languages]
-    holders = [run.start(language, "lock", f"{run.name}/{language}", ttl_ms, NO_LIMIT, "value", 1, urls=[relay.url])
-               for language, relay in zip(run.languages, relays)]
+    holders = [run.start(language, "lock", f"{run.name}/{language}", ttl_ms, NO_LIMIT, "value", 1,
+                         urls=[relay.url + path for path in paths]) for language, relay in zip(run.languages, relays)]
     expect(holders, "ready")
     expect(holders, "started")
     await_renewals(run, [holder.name for holder in holders])
@@ -267,9 +267,9 @@ def busy_gateway(run):
 
 
 @scenario("renewals", OVER_HTTP)
-def hung_handshakes(run):
+def hung_handshakes(run, paths=("",)):
     """A TCP load balancer sends the open connections and the next three to a frozen gateway."""
-    holders, relays = hold_through_relays(run, TTL_MS)
+    holders, relays = hold_through_relays(run, TTL_MS, paths)
     for relay in relays:
         relay.freeze(hangs=3)
     outlast_ttl()
@@ -280,17 +280,7 @@ def hung_handshakes(run):
 @scenario("renewals", OVER_HTTP)
 def hung_handshakes_at_two_urls(run: Run) -> None:
     """Both URLs lead to such a load balancer."""
-    relays = [run.enter_context(Relay(run.cluster.gateways[1].port)) for _ in run.languages]
-    holders = [run.start(language, "lock", f"{run.name}/{language}", TTL_MS, NO_LIMIT, "value", 1,
-                         urls=[relay.url, relay.url + "/"]) for language, relay in zip(run.languages, relays)]
-    expect(holders, "ready")
-    expect(holders, "started")
-    await_renewals(run, [holder.name for holder in holders])
-    for relay in relays:
-        relay.freeze(hangs=3)
-    outlast_ttl()
-    finish(holders)
-    complete(holders, "ok")
+    hung_handshakes(run, paths=("", "/"))
 
 
 @scenario("connections", OVER_HTTP)
