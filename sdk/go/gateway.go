@@ -141,6 +141,7 @@ type gateways struct {
 	left      target // the latest that has failed other than by silence
 	leftAt    time.Duration
 	spareDue  time.Duration // or 0
+	inUse     target        // the preferred one after the latest timely renewal
 }
 
 // targets returns the URLs, followed by their alternative addresses.

@@ -15,10 +15,10 @@ const spareInterval = 20 * time.Second
 // keepSpare keeps a connection to the gateway that would get the renewals next, so that a crash needs no handshakes. It
 // follows each timely renewal. A lease whose renewals are too rare to keep a connection open has time for a handshake.
 func (c *Client) keepSpare(ttl time.Duration) {
-	if ttl/5 >= idleTimeout-spareInterval || !c.gateways.isSpareDue() {
+	used := c.gateways.first()
+	if ttl/5 >= idleTimeout-spareInterval || !c.gateways.isSpareDue(used) {
 		return
 	}
-	used := c.gateways.first()
 	spare := c.gateways.after(used)
 	isOther := spare.gateway != used.gateway || used.gateway.resolver.leading() != "" // not just another address family
 	if isOther && strings.HasPrefix(spare.gateway.url, "https:") {
@@ -26,14 +26,18 @@ func (c *Client) keepSpare(ttl time.Duration) {
 	}
 }
 
-// isSpareDue draws the first time at random, which spreads the handshakes of clients that have started together.
-func (s *gateways) isSpareDue() bool {
+// isSpareDue draws the first time at random, which spreads the handshakes of clients that have started together. After
+// a move, the next gateway may be the one that is draining, and a connection to it would be wasted.
+func (s *gateways) isSpareDue(used target) bool {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	at := now()
 	if s.spareDue == 0 || at > s.spareDue+spareInterval {
 		s.spareDue = at + randomBelow(spareInterval)
+	} else if used != s.inUse {
+		s.spareDue = at + spareInterval + randomBelow(spareInterval)
 	}
+	s.inUse = used
 	if at < s.spareDue {
 		return false
 	}

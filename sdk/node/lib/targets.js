@@ -20,6 +20,7 @@ class Targets {
     /** @type {Target} of the next request */
     this.preferred = {gateway: gateways[0]};
     this.spareDue = -Infinity;
+    this.inUse = this.preferred; // after the latest timely renewal
     for (const gateway of gateways) gateway.countTargets = () => this.all().length;
   }
 
@@ -70,11 +71,14 @@ class Targets {
    */
   keepSpare(ttlMs, scopes) {
     if (ttlMs >= SPARE_TTL_MS) return;
+    const used = this.first();
     // The random time spreads the handshakes of clients that have started together.
     if (now() > this.spareDue + SPARE_INTERVAL_MS) this.spareDue = now() + Math.random() * SPARE_INTERVAL_MS;
+    // After a move, the next gateway may be the one that is draining, and a connection to it would be wasted.
+    else if (!isSame(used, this.inUse)) this.spareDue = now() + (1 + Math.random()) * SPARE_INTERVAL_MS;
+    this.inUse = used;
     if (now() < this.spareDue) return;
     this.spareDue = now() + SPARE_INTERVAL_MS;
-    const used = this.first();
     const {gateway, address} = this.after(used, true);
     const isOther = gateway !== used.gateway || address && isIP(address) === gateway.resolver?.addresses[0].family;
     if (isOther && gateway.url.startsWith('https:')) gateway.ping(address, scopes).catch(() => {});

@@ -346,6 +346,19 @@ def spare_requests(simulate):
         assert not spares(70_000)
 
 
+@rule
+def spare_after_move(simulate):
+    """The first gateway drains from 25 s on. A connection to it would end with it."""
+    def respond(request):
+        is_refused = request.kind == "spare" or request.host == "127.0.0.1" and request.time > 25_000
+        return request.reject(503) if is_refused else request.serve()
+
+    with two_gateways():
+        runs = [simulate([(0, 70_000)], respond, end=75_000) for _ in range(8)]
+    firsts = [run.times("spare", 28_000)[0] for run in runs]
+    assert all(45_000 < ms < 69_000 for ms in firsts) and len({ms // 1000 for ms in firsts}) > 1, firsts
+
+
 @python_rule
 def slow_handshakes(simulate):
     """The handshakes of 200 waiters occupy the client's thread for longer than a TTL. One other lock is held."""

@@ -16,7 +16,7 @@ from lockd.web.connection import Document
 from lockd.web.engine import WebEngine
 from lockd.web.failover import BACKOFF_MIN, RENEW, Call
 from lockd.web.failure import SILENCE, Failure
-from lockd.web.gateways import ATTEMPT_SECONDS
+from lockd.web.gateways import ATTEMPT_SECONDS, Target
 from lockd.web.lease import RemoteLease
 
 
@@ -103,6 +103,7 @@ class Renewals:
         self._requests: dict[RenewedLease, tuple[asyncio.Task[None], set[RenewedLease]]] = {}  # the latest of each
         self._timer: asyncio.TimerHandle | None = None
         self._timer_at, self._single_until, self._spare_at = math.inf, -math.inf, -math.inf
+        self._in_use: Target | None = None  # the preferred one after the latest timely renewal
 
     def start(self, lease: RenewedLease, on_result: Callable[[], None]) -> None:
         """`on_result` follows each single renewal. Renewals continue after the lock counts as lost. If the lease has
@@ -148,8 +149,11 @@ class Renewals:
 
     def _keep_spare(self) -> None:
         """Keep a connection to the next gateway, so that a crash needs no handshakes."""
+        previous, self._in_use = self._in_use, self._engine.gateways.preferred
         if now() > self._spare_at + _SPARE_SECONDS:  # spreads the handshakes of clients that have started together
             self._spare_at = now() + random.SystemRandom().uniform(0, _SPARE_SECONDS)
+        elif self._in_use != previous:  # the next gateway may be the one that is draining
+            self._spare_at = now() + random.SystemRandom().uniform(_SPARE_SECONDS, 2 * _SPARE_SECONDS)
         if now() >= self._spare_at and (target := self._engine.gateways.spare()):
             self._spare_at = now() + _SPARE_SECONDS
             request = self._engine.spawn(self._engine.gateways.use_spare(target))

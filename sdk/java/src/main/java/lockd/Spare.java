@@ -12,20 +12,30 @@ final class Spare {
 
     private final Gateways gateways;
     private long dueMs = -Time.FOREVER_MS;
+    private Target used; // the preferred one after the latest timely renewal
 
     Spare(Gateways gateways) {
         this.gateways = gateways;
     }
 
-    /** Follows each timely renewal, on the event loop. The first time is random, which spreads the handshakes. */
+    /**
+     * Follows each timely renewal, on the event loop. The first time is random, which spreads the handshakes. After a
+     * move, the next gateway may be the one that is draining, and a connection to it would be wasted.
+     */
     void keep(long ttlMs) {
-        long nowMs = Time.now();
-        if (ttlMs < TTL_MS_MAX && nowMs > dueMs + INTERVAL_MS) {
-            dueMs = nowMs + ThreadLocalRandom.current().nextLong(INTERVAL_MS);
+        if (ttlMs >= TTL_MS_MAX) {
+            return;
         }
-        if (ttlMs < TTL_MS_MAX && nowMs >= dueMs) {
+        long nowMs = Time.now();
+        Target previous = used;
+        used = gateways.first();
+        if (nowMs > dueMs + INTERVAL_MS) {
+            dueMs = nowMs + ThreadLocalRandom.current().nextLong(INTERVAL_MS);
+        } else if (!used.equals(previous)) {
+            dueMs = nowMs + INTERVAL_MS + ThreadLocalRandom.current().nextLong(INTERVAL_MS);
+        }
+        if (nowMs >= dueMs) {
             dueMs = nowMs + INTERVAL_MS;
-            Target used = gateways.first();
             Target next = gateways.after(used);
             boolean isOther = next.gateway != used.gateway || used.gateway.spreads; // not just another family
             if (isOther && next.url.startsWith("https:") && next.handshakesFor(true).hasRoom()) {
