@@ -2,7 +2,8 @@
 # NAME.SECTION.scd → NAME.SECTION, installed where man looks for it. tests/unit/cli/test_manual.c holds the pages to the
 # tables of the program and of the library.
 set(pages
-  lockctl.1 lockd.8 lockd-web.1 lockd-redis.1 lockd.conf.5
+  lockctl.1 lockctl-lock.1 lockctl-cluster.1 lockctl-setup.1 lockctl-singleton.1
+  lockd.8 lockd-web.1 lockd-redis.1 lockd.conf.5
   lockd.3 lockd_open.3 lockd_session_open.3 lockd_acquire.3 lockd_observe.3 lockd_look.3 lockd_change_members.3
   lockd_backup.3 lockd_acquire_with.3 lockd_watch.3 lockd_give_order.3 lockd_dispatch.3 lockd_set_rule.3 lockd_get_layout.3
   lockd_recover_group.3 lockd_group_quorum.3 lockd_lease_acquire.3 lockd_run.3 lockd_hold_wait.3

@@ -55,6 +55,7 @@ class ManPages:
         page = Page()
         page.heading(1, re.sub(r"\.(\d)$", r"(\1)", file.stem))
         parts = HEADING.split(_render(file))
+        program = re.split(r"[-.]", file.name)[0]  # lockctl-lock(1) describes subcommands of lockctl.
         section = ""
         for level, title, body in zip(parts[1::3], parts[2::3], parts[3::3]):
             page.heading(int(level) + 1, _plain(title))
@@ -64,7 +65,7 @@ class ManPages:
             page.block(link_references(text))
             for synopsis, description in zip(subcommands[::2], subcommands[1::2]):
                 name = _plain(synopsis.partition("</b>")[0])
-                page.heading(4, f"{file.name.partition('.')[0]} {name}", slug(name))
+                page.heading(4, f"{program} {name}", slug(name))
                 page.block(f"<p>{synopsis}</p>\n{link_references(description)}")
         return page
 

@@ -111,7 +111,7 @@ good sslclient other/users/carol/user.crt
 expect_exit 0 "$lockctl" cert revoke user:carol --dir other
 
 # The openssl commands in the manual create equivalent certificates.
-awk '/^```/ {code = !code; next} code' "$source/docs/man/lockctl.1.scd" | awk '/^openssl/ {on = 1} on; !/\\$/ {on = 0}' >manual
+awk '/^```/ {code = !code; next} code' "$source/docs/man/lockctl-setup.1.scd" | awk '/^openssl/ {on = 1} on; !/\\$/ {on = 0}' >manual
 mkdir by_hand && cp other/ca.* by_hand
 (cd by_hand && sh -e ../manual) >out 2>&1 || fail "as printed: $(cat out)"
 for purpose in sslserver sslclient; do good $purpose by_hand/node.crt; done

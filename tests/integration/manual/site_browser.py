@@ -15,7 +15,7 @@ PAGES = ["index", "docs/index", "docs/TUTORIAL", "docs/LANGUAGES", "docs/OPERATI
 SEARCHES = {
     "fencing token": "docs/CONCEPTS.html#fencing-token",
     "forced recovery": "docs/man/lockd.8.html#forced-recovery",
-    "lockctl revoke": "docs/man/lockctl.1.html#revoke",
+    "lockctl revoke": "docs/man/lockctl-cluster.1.html#revoke",
     "lost lock": "docs/TROUBLESHOOTING.html#a-job-lost-its-lock",
     "try lock": "docs/LANGUAGES.html#try-lock",
     "force unlock": "docs/TROUBLESHOOTING.html#force-unlock",

@@ -12,7 +12,7 @@ root=$folder/root
 DESTDIR=$root cmake --install "$build" --prefix /usr >"$folder/log" 2>&1 || fail "$(tail -n 5 "$folder/log")"
 expect_text "$(find "$root/usr" -name lockd.service)" '^ExecStart=/usr/sbin/lockd --config /etc/lockd/lockd.conf$'
 [ -s "$root/etc/lockd/lockd.conf" ] || fail "no /etc/lockd/lockd.conf"
-for page in lockctl.1 lockd-web.1 lockd-redis.1 lockd.8 lockd.conf.5 lockd.3; do
+for page in lockctl{,-lock,-cluster,-setup,-singleton}.1 lockd-web.1 lockd-redis.1 lockd.8 lockd.conf.5 lockd.3; do
 	[ -n "$(find "$root/usr/share/man" -name "$page*")" ] || fail "no man page $page"
 done
 for page in CHANGELOG COMPATIBILITY GUARANTEES OPERATIONS RECOVERY TROUBLESHOOTING SECURITY ACCESS HTTP REDIS \

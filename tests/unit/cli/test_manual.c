@@ -40,8 +40,39 @@ static void expect_part(const char *page, const char *format, ...) {
 		fail_msg("the page lacks: %s", part);
 }
 
+static char *join(char *text, const char *more) {
+	size_t n = strlen(text), n_more = strlen(more);
+
+	text = realloc(text, n + n_more + 1);
+	assert_non_null(text);
+	memcpy(text + n, more, n_more + 1);
+	return text;
+}
+
+static const char *const lockctl_pages[] = {"lockctl", "lockctl-lock", "lockctl-cluster", "lockctl-setup",
+					    "lockctl-singleton"};
+
+static char *read_lockctl_page(const char *name) {
+	char path[512];
+
+	snprintf(path, sizeof path, SOURCE_DIR "/docs/man/%s.1.scd", name);
+	return read_page(path);
+}
+
+static char *read_lockctl_pages(void) {
+	char *pages = strdup("");
+
+	for (size_t i = 0; i < sizeof lockctl_pages / sizeof *lockctl_pages; i++) {
+		char *page = read_lockctl_page(lockctl_pages[i]);
+
+		pages = join(pages, page);
+		free(page);
+	}
+	return pages;
+}
+
 static void test_manual__has_every_verb(void **state) {
-	char *page = read_page(SOURCE_DIR "/docs/man/lockctl.1.scd");
+	char *page = read_lockctl_pages();
 
 	(void)state;
 	for (size_t i = 0; i < n_verbs; i++)
@@ -49,8 +80,43 @@ static void test_manual__has_every_verb(void **state) {
 	free(page);
 }
 
+/* Returns the indented text below the name of a page in the LIST OF SUBCOMMANDS of lockctl(1). */
+static char *read_listed_verbs(const char *name) {
+	char *overview = read_lockctl_page("lockctl"), *listed;
+	const char *begin, *end;
+	char tag[64];
+
+	snprintf(tag, sizeof tag, "\n\n*%s*(1)\n\t", name);
+	expect_part(overview, "%s", tag);
+	begin = strstr(overview, tag) + strlen(tag);
+	for (end = begin; *end && (end[0] != '\n' || end[1] == '\n' || end[1] == '\t');)
+		end++;
+	listed = strndup(begin, (size_t)(end - begin));
+	free(overview);
+	return listed;
+}
+
+static void test_manual__lists_every_verb_under_its_page(void **state) {
+	(void)state;
+	for (size_t i = 0; i < sizeof lockctl_pages / sizeof *lockctl_pages; i++) {
+		char *page = read_lockctl_page(lockctl_pages[i]), *listed = read_listed_verbs(lockctl_pages[i]);
+
+		for (size_t k = 0; k < n_verbs; k++) {
+			char entry[64];
+
+			snprintf(entry, sizeof entry, "\n\n*%s*", verbs[k].name);
+			if (strstr(listed, entry + 2))
+				expect_part(page, "%s", entry);
+			else if (strstr(page, entry))
+				expect_part(listed, "%s", entry + 2);
+		}
+		free(listed);
+		free(page);
+	}
+}
+
 static void test_manual__has_every_option(void **state) {
-	char *page = read_page(SOURCE_DIR "/docs/man/lockctl.1.scd");
+	char *page = read_lockctl_pages();
 
 	(void)state;
 	for (int id = 0; id < N_OPTIONS; id++) {
@@ -68,7 +134,7 @@ static void test_manual__has_every_option(void **state) {
 }
 
 static void test_manual__has_no_option_that_does_not_exist(void **state) {
-	char *page = read_page(SOURCE_DIR "/docs/man/lockctl.1.scd");
+	char *page = read_lockctl_pages();
 
 	(void)state;
 	for (const char *at = page; (at = strstr(at, "*--")); at += 3) {
@@ -85,7 +151,7 @@ static void test_manual__has_no_option_that_does_not_exist(void **state) {
 static void test_manual__has_every_exit_status(void **state) {
 	static const int statuses[] = {EXIT_NOTHING,      EXIT_USAGE,      EXIT_UNREACHABLE,    EXIT_OTHER,
 				       EXIT_NOT_ACQUIRED, EXIT_LEASE_LOST, EXIT_NOT_EXECUTABLE, EXIT_NOT_FOUND};
-	char *page = read_page(SOURCE_DIR "/docs/man/lockctl.1.scd");
+	char *page = read_lockctl_page("lockctl");
 
 	(void)state;
 	for (size_t i = 0; i < sizeof statuses / sizeof *statuses; i++)
@@ -105,15 +171,6 @@ static void test_manual__has_every_status_with_outcome_and_text(void **state) {
 	LOCKD_STATUS_MAP(EXPECT)
 #undef EXPECT
 	free(page);
-}
-
-static char *join(char *text, const char *more) {
-	size_t n = strlen(text), n_more = strlen(more);
-
-	text = realloc(text, n + n_more + 1);
-	assert_non_null(text);
-	memcpy(text + n, more, n_more + 1);
-	return text;
 }
 
 /* A name of the public header stands in one of the pages. */
@@ -156,6 +213,7 @@ static void test_manual__has_every_public_function(void **state) {
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_manual__has_every_verb),
+		cmocka_unit_test(test_manual__lists_every_verb_under_its_page),
 		cmocka_unit_test(test_manual__has_every_option),
 		cmocka_unit_test(test_manual__has_no_option_that_does_not_exist),
 		cmocka_unit_test(test_manual__has_every_exit_status),
