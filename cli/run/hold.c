@@ -201,7 +201,7 @@ static bool outlasts_outages(const struct arguments *arguments) {
 	return arguments->outlasts_outages || (arguments->wait_ms > 0 && !arguments_given(arguments, OPTION_TIMEOUT));
 }
 
-/* The library continues after every failure that it reports. See "Waiting during an outage" in lockctl(1). */
+/* The library continues after every failure that it reports. See "Waiting during an outage" in lockctl-lock(1). */
 static bool may_continue(const struct hold *hold, const struct lock_progress *progress) {
 	const struct arguments *arguments = hold->arguments;
 	const enum lockd_status status = progress->failure;

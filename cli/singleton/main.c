@@ -15,7 +15,7 @@ int main(int argc, char **argv) {
 	struct runtime runtime;
 
 	if (argc < 3 || fnmatch("?*.service", argv[2], FNM_PATHNAME) != 0) {
-		report("singleton: only systemd runs this program; see SINGLETONS in lockctl(1)");
+		report("singleton: only systemd runs this program; see SINGLETONS in lockctl-singleton(1)");
 		return SINGLETON_EXIT_CLOSED;
 	}
 	(void)umask(0077);

@@ -153,7 +153,7 @@ static int print_options(FILE *stream, const struct arguments *arguments) {
 static void print_drop_in(const char *unit, const char *gate, const char *options) {
 	/* A skipped start counts toward the start limit, so the limit is disabled. */
 	printf("# /etc/systemd/system/%s.d/lockd.conf\n"
-	       "# Starts the service only on the host that holds its lock. See SINGLETONS in lockctl(1).\n"
+	       "# Starts the service only on the host that holds its lock. See SINGLETONS in lockctl-singleton(1).\n"
 	       "[Unit]\n"
 	       "StartLimitIntervalSec=0\n"
 	       "\n"

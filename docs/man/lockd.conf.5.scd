@@ -103,7 +103,7 @@ it has reloaded valid files. A reload does not test a new listening address or d
 # TLS
 
 lockd uses mutual TLS: both ends of a connection present a certificate. *lockctl cert* creates the files; see
-*lockctl*(1). _SECURITY.md_ in _share/doc/lockd_ explains how to enable TLS without downtime.
+*lockctl-setup*(1). _SECURITY.md_ in _share/doc/lockd_ explains how to enable TLS without downtime.
 
 A relative path in this file is looked up in the working directory, and then in the directory of this file.
 

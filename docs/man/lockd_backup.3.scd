@@ -109,4 +109,4 @@ _write_ runs on the thread that called *lockd_backup*(), with no library mutex h
 
 # SEE ALSO
 
-*lockd*(3), *lockctl*(1), *lockd*(8)
+*lockd*(3), *lockctl-cluster*(1), *lockd*(8)

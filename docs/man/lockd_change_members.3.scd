@@ -38,7 +38,7 @@ gives its desired role:
 
 *LOCKD_MEMBER_SPARE*
 	Makes a learner or a joining node a spare, which replaces a dead voter automatically; see *cluster spare* in
-	*lockctl*(1). In *lockd_nodes*(3), its _roles_ are *LOCKD_ROLE_LEARNER* and *LOCKD_ROLE_SPARE*. A voter that a
+	*lockctl-cluster*(1). In *lockd_nodes*(3), its _roles_ are *LOCKD_ROLE_LEARNER* and *LOCKD_ROLE_SPARE*. A voter that a
 	spare has replaced also has *LOCKD_ROLE_REPLACED*. *LOCKD_MEMBER_VOTER* and *LOCKD_MEMBER_LEARNER* remove
 	the mark. A request that changes any role or the set of members, or that names a role for either node of a swap,
 	makes all swaps permanent and clears *LOCKD_ROLE_REPLACED*.
@@ -104,4 +104,4 @@ These functions are thread-safe. Do not call them from a callback.
 
 # SEE ALSO
 
-*lockd*(3), *lockd_nodes*(3), *lockctl*(1)
+*lockd*(3), *lockd_nodes*(3), *lockctl-cluster*(1)

@@ -156,4 +156,4 @@ These functions are thread-safe. Do not call the blocking ones from a callback.
 
 # SEE ALSO
 
-*lockd*(3), *lockd_session_open*(3), *lockctl*(1)
+*lockd*(3), *lockd_session_open*(3), *lockctl-cluster*(1)

@@ -114,4 +114,4 @@ This function is thread-safe. Do not call it from a callback.
 
 # SEE ALSO
 
-*lockd*(3), *lockd_watch*(3), *lockctl*(1)
+*lockd*(3), *lockd_watch*(3), *lockctl-cluster*(1)

@@ -81,4 +81,4 @@ Any thread may call these functions. They do not block.
 
 # SEE ALSO
 
-*lockd*(3), *lockd_look*(3), *lockctl*(1), *lockd*(8)
+*lockd*(3), *lockd_look*(3), *lockctl-cluster*(1), *lockd*(8)

@@ -295,4 +295,4 @@ or grant expires during the call. For an acquire with *LOCKD_LEASE_ONCE*, see *G
 
 # SEE ALSO
 
-*lockd*(3), *lockd_run*(3), *lockctl*(1), *lockd-web*(1)
+*lockd*(3), *lockd_run*(3), *lockctl-lock*(1), *lockd-web*(1)

@@ -114,7 +114,7 @@ node's certificate must include that host.
 
 # TLS
 
-Mutual TLS uses these PEM files, which *lockctl cert* can create (see *lockctl*(1)):
+Mutual TLS uses these PEM files, which *lockctl cert* can create (see *lockctl-setup*(1)):
 
 _tls_ca_
 	The certificate authorities (CAs) that sign the nodes' certificates. The value _off_ disables TLS.

@@ -18,7 +18,7 @@ enum lockd_status lockd_node_recovery(const struct lockd_node_list *list, size_t
 # DESCRIPTION
 
 *lockd_recover_group*() starts the recovery of a group other than group 1. It cannot be cancelled. All sessions that use
-the group expire; see *cluster recover* in *lockctl*(1). Repeating the call during the recovery has no effect.
+the group expire; see *cluster recover* in *lockctl-cluster*(1). Repeating the call during the recovery has no effect.
 
 *lockd_resume_grants*() ends the waiting period of _group_, or of all groups if _group_ is 0. It also applies to a
 recovery that is still running, but not to a later one. See WAITING PERIOD in *lockd*(8) for the risk.
@@ -75,4 +75,4 @@ Any thread may call these functions. The two blocking functions must not be call
 
 # SEE ALSO
 
-*lockd*(3), *lockd_get_layout*(3), *lockctl*(1), *lockd*(8)
+*lockd*(3), *lockd_get_layout*(3), *lockctl-cluster*(1), *lockd*(8)

@@ -110,4 +110,4 @@ These functions are thread-safe. Do not call the blocking ones from a callback.
 
 # SEE ALSO
 
-*lockd*(3), *lockd_give_order*(3), *lockctl*(1)
+*lockd*(3), *lockd_give_order*(3), *lockctl-cluster*(1)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What lockctl(1) and docs/SETUP.md say about a CA directory. Derive changes from the manual, not from cli/cert.
+"""What lockctl-setup(1) and docs/SETUP.md say about a CA directory. Derive changes from the manual, not from cli/cert.
 
 Keys, tokens, CAs and changes are numbers that increase with time. Times are in days, and 0 is the start of the test.
 Each method that stands for a command returns its exit status.
