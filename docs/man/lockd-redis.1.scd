@@ -17,13 +17,12 @@ It is an ordinary client of the cluster and stores no data. Several instances ca
 lock. By default, it listens on 127.0.0.1:7379 and serves only clients on its own host. If it has a certificate for the
 cluster, it also needs users; see *USERS*.
 
-_/usr/local/share/doc/lockd/REDIS.md_ lists the libraries that work and explains how to move a program.
+_REDIS.md_ in _share/doc/lockd_ lists the libraries that work and explains how to move a program.
 
 # OPTIONS
 
 *--listen* _HOST:PORT_
-	The address to listen on. _\*:PORT_ listens on all IPv4 and IPv6 addresses. Port 0 selects a free port, which
-	is printed to standard error. Remote clients must authenticate unless *--open* is given.
+	As in *lockd-web*(1). Remote clients must authenticate unless *--open* is given.
 
 *--open*
 	Lets anonymous clients on any host acquire and release locks, with the permissions of *lockd-redis*'s own
@@ -52,18 +51,11 @@ _/usr/local/share/doc/lockd/REDIS.md_ lists the libraries that work and explains
 *--server-cert* _FILE_, *--server-key* _FILE_
 	Requires TLS from clients (_rediss://_), with this certificate and private key.
 
-*--server-ca* _FILE_
-	The certificate authority (CA) that verifies users' client certificates, as a node does.
-
-*--server-crl* _FILE_
-	Certificate revocation lists (CRLs) for users' client certificates, in PEM format. Include the list of every CA in
-	the chain.
-
-*--timeout* _DURATION_
-	The time that a command may wait for the cluster, from 100ms to 20s. Default: 5s.
+*--server-ca* _FILE_, *--server-crl* _FILE_
+	The certificate authority (CA) and the revocation lists for users' client certificates.
 
 These options are the same as in *lockd-web*(1): *--endpoints*, *--tls-ca*, *--tls-cert*, *--tls-key*, *--tls-crl*,
-*--log-format*, *--listen-metrics*, *--check-config*, *--help* and *--version*.
+*--timeout*, *--log-format*, *--listen-metrics*, *--check-config*, *--help* and *--version*.
 
 # KEYS
 
@@ -113,17 +105,14 @@ connection's state, such as *SELECT* or *EXEC*, runs after all earlier ones and 
 	Returns the fencing token as a decimal string if the key has this value. Returns nil otherwise, and if the lock has
 	been revoked. A script cannot get the token of a lock that it is acquiring.
 
-## Scripts
+## Scripts and transactions
 
 *EVAL*, *EVALSHA*, *SCRIPT LOAD*, *SCRIPT EXISTS*
 	See *SCRIPTS*.
 
-## Transactions
-
 *MULTI*, *EXEC*, *DISCARD*
 	Run commands and scripts on one key as one step. A transaction can also contain *PING* and *ECHO*. If *EXEC* is
-	refused or the cluster does not confirm it, the connection is closed after the error, because phpredis would wait
-	for an array.
+	refused or the cluster does not confirm it, the connection is closed after the error.
 
 *WATCH*, *UNWATCH*
 	Make *EXEC* fail if the transaction's key has changed. If the key exists neither at *WATCH* nor at *EXEC*, the
@@ -146,8 +135,7 @@ connection's state, such as *SELECT* or *EXEC*, runs after all earlier ones and 
 ## Sentinel
 
 *SENTINEL* *GET-MASTER-ADDR-BY-NAME* | *MASTER* | *MASTERS*
-	Name this instance as the master. The first two accept any name. While the instance cannot reach the cluster,
-	they return the error *IDONTKNOW*, and *MASTERS* reports the master as down.
+	Name this instance as the master. The first two accept any name.
 
 *SENTINEL* *SENTINELS* | *REPLICAS* | *SLAVES*
 	Return an empty list.
@@ -184,30 +172,20 @@ A script is slow if it needs more than 2000 instructions or about 2 ms; those of
 run one at a time, user by user, in at most half of the instance's time. A command that has waited for its turn for four
 fifths of *--timeout* gets _TRYAGAIN_.
 
-Each instance has its own script cache, which is empty after a restart. Libraries send the script again when they get
-_NOSCRIPT_.
-
 # FAILOVER
 
-An instance is cut off once a read gets no answer from the cluster within *--timeout*. An idle instance reads every 2
+An instance is cut off while its reads get no answer from the cluster within *--timeout*. An idle instance reads every 2
 seconds, or once a minute if the access rules deny it. A cut-off instance names no working master, fails *PING*, and
-closes each connection whose command gets no answer, so that clients move to another instance. It serves Sentinel
-clients again as soon as the cluster answers. The reason is logged once a minute. A user whose own certificate does not
-work does not cut the instance off for the others.
+closes each connection whose command gets no answer, so that clients move to another instance.
 
-A client that has closed its connection, or only its sending side, may have continued on another instance. The commands
-that it has left unanswered must not undo its later work, so they are restricted:
-
-- They change a lock only if it was last acquired or extended on the same connection, or clearly before the command was
-  sent. A connection remembers 1024 of its locks for this purpose.
-- They acquire a lock only within half a second.
+A client that has closed its connection, or only its sending side, may have continued on another instance. Its
+unanswered commands therefore acquire a lock only within half a second. They change a lock only if it was last acquired
+or extended on that connection, or clearly before the command was sent.
 
 A lock that was granted stays held for its TTL, even if its client never got the reply.
 
-An acquire takes two steps if its TTL with the drift allowance exceeds 75 seconds. With several Raft groups, it can also
-do so if its TTL is the longest so far. Between the steps, *lockctl ls* lists the lock, but no Redis client sees the key.
-If an outage delays the second step beyond the claim period (2 seconds by default), the lock becomes free, and the reply
-is _UNCERTAIN_.
+An acquire takes two steps if its lease exceeds 75 seconds, and sometimes with several Raft groups. If an outage delays
+the second step beyond the claim period (2 seconds by default), the lock becomes free, and the reply is _UNCERTAIN_.
 
 # UNKNOWN OUTCOMES
 
@@ -220,15 +198,10 @@ It never affects a lock that was acquired or extended after one of these events:
 "At most once" has one exception. A delayed copy of an acquire can take a free lock again once the leader has forgotten
 the original: after a minute, 32,768 changes or a restart.
 
-If the cluster does not confirm a release, the instance repeats it. It does so only for the same fencing token, so a
-repetition never frees a later holder's lock. The release thus takes effect if the cluster returns within *--timeout*
-and the client waits for the reply. The exception is this sequence, if all of it happens within 100 ms:
-
-. A connection acquires or extends a key.
-. Through another instance, the key is released and acquired again with the same value.
-. The first connection releases the key. Its instance still assumes the fencing token of step 1.
-
-If the cluster does not confirm that release, the key can stay held, and the reply is _UNCERTAIN_.
+If the cluster does not confirm a release, the instance repeats it for the same fencing token, so it never frees a later
+holder's lock. The release thus takes effect if the cluster returns within *--timeout* and the client waits for the
+reply. The exception is a key that was released and acquired again with the same value, through another instance, in the
+100 ms since this connection acquired or extended it. That key can stay held, and the reply is _UNCERTAIN_.
 
 # USERS
 
@@ -240,17 +213,14 @@ ignores _subject_, _issuer_ and _jwt_ lines, and logs failed sign-ins like *lock
 A user needs the permissions *see* and *lock* for the prefix. With access rules, only the principal that acquired a lock
 can extend or release it, so give each user a certificate for the same principal on all instances.
 
-Changed files are reloaded automatically; see CHANGES OF FILES AND RULES in *lockd-web*(1).
-
-Credentials are checked for each command, also on an open connection. *HELLO*, *CLIENT*, *QUIT* and the Sentinel
-commands need none.
+CHANGES OF FILES AND RULES in *lockd-web*(1) applies here too. *HELLO*, *CLIENT*, *QUIT* and the Sentinel commands need
+no credentials.
 
 Anonymous clients have the gateway's own permissions. A gateway with users or a certificate for the cluster therefore
 serves them only with *--open*, or on its own host with _LOCKD_REDIS_ANONYMOUS=local_. With a certificate but without
 users and these settings, it refuses to start.
 
-With *--users* and without *--server-cert*, the gateway refuses to start unless it listens on _localhost_ or a loopback
-address. If a service mesh or a proxy encrypts the passwords on the network, set _LOCKD_ALLOW_PLAINTEXT=1_.
+Outside loopback, *--users* needs *--server-cert* or _LOCKD_ALLOW_PLAINTEXT=1_, as under SECURITY in *lockd-web*(1).
 
 # ERRORS
 
@@ -265,8 +235,7 @@ An error reply begins with one of these codes, and names the cause and the remed
 	outcome is never reported as nil. See *UNKNOWN OUTCOMES*.
 
 *ERR*
-	Redis would reject the command too, or the command, subcommand or option is unknown to *lockd-redis*. The error
-	then begins with the same words as in Redis.
+	Redis would reject the command too, or the command, subcommand or option is unknown to *lockd-redis*.
 
 *CLUSTERDOWN*
 	The cluster is unreachable or has no quorum. Nothing was changed.
@@ -288,15 +257,14 @@ An error reply begins with one of these codes, and names the cause and the remed
 	The cluster's access rules forbid the command.
 
 *NOSCRIPT*
-	The script is not in this instance's cache.
+	The script is not in this instance's cache, which is empty after a restart. Libraries then send it again.
 
 *EXECABORT*, *NOPROTO*, *OOM*
 	A transaction with an earlier error, a protocol version other than 2 or 3, or a lack of memory.
 
 A malformed or oversized request gets _ERR Protocol error_, and its connection is closed.
 
-Each error that Redis would not have given is logged as a warning, with the client's address and the lock's name if the
-command got that far. The log has at most one line in 10 seconds for each kind of error, and counts the omitted ones.
+Errors that Redis would not have given are logged, at most one of each kind in 10 seconds.
 
 # LIMITS
 
@@ -325,34 +293,22 @@ command got that far. The log has at most one line in 10 seconds for each kind o
 |  Result of a script or transaction
 :  256 KiB and 16 levels
 |  Script cache
-:  1024 scripts
+:  1024 scripts; the user with the most loses the least recently used one
 |  Users
 :  256
 |  Connections
 :  8192
 
-A full script cache evicts the least recently used script of the user who has the most. Scripts from *EVAL* go before
-those from *SCRIPT LOAD*.
-
-With *--users*, 1024 further connections are reserved for light users; see "Sharing a cluster" in _GUARANTEES.md_. Other
-users get _ERR max number of clients reached_ for their login or first command. Clients that have not logged in count as
-one user; at their limit, a new connection replaces their oldest one. A user's connection is never replaced. Without
-*--users*, a connection beyond the limit replaces one that is not authorized, or is refused.
+With *--users*, 1024 further connections are reserved for light users, and other users get _ERR max number of clients
+reached_. A new connection can replace one that has not logged in, but never a user's.
 
 The limit needs 9216 open files; with less, it shrinks and a warning is logged. The full reserve needs 12288. A TLS
 handshake may take 10 seconds.
 
 # SERVICE
 
-*systemctl enable --now lockd-redis* starts the service. Set its options and endpoints in _/etc/default/lockd-redis_:
-
-```
-OPTIONS="--listen *:7379 --users /etc/lockd/redis-users --server-cert /etc/lockd/redis.crt --server-key /etc/lockd/redis.key"
-LOCKD_ENDPOINTS=10.0.0.1:7600,10.0.0.2:7600,10.0.0.3:7600
-```
-
-The service runs under the account _lockd-redis_; set it up as under SERVICE in *lockd-web*(1), with the group
-_lockd-redis_.
+The service _lockd-redis_ has its own account of that name, and reads _/etc/default/lockd-redis_. Set it up as under
+SERVICE in *lockd-web*(1).
 
 # METRICS
 
@@ -365,24 +321,20 @@ _code_
 	_OK_, or the code of the error; see *ERRORS*. Other codes that a script returns count as _ERR_.
 
 _limit_
-	_connections_, _buffered_kib_, _script_cache_ or _slow_scripts_. Reaching one is also logged, at most every
-	10 seconds, with
-	the affected user and the largest one. The other limits cause _REFUSED_ or _ERR_.
+	_connections_, _buffered_kib_, _script_cache_ or _slow_scripts_. The other limits cause _REFUSED_ or _ERR_.
 
 # SIGNALS
 
 *SIGHUP*, *systemctl reload lockd-redis*
-	Reloads the user file and all certificates. The connections of a removed user are closed. Its locks last until
-	they expire. Commands wait while the gateway checks every user's files, so with many users let it notice a changed
-	user file by itself.
+	Reloads the user file and all certificates. The connections of a removed user are closed. Its locks last until they
+	expire. Commands wait during the reload.
 
 *SIGTERM*, *SIGINT*
 	Finishes the running commands and exits. Locks stay held.
 
 # ENVIRONMENT, FILES, EXIT STATUS
 
-Endpoints and TLS settings come from the same variables and files as for *lockctl*(1). *USERS* describes
-_LOCKD_REDIS_ANONYMOUS_ and _LOCKD_ALLOW_PLAINTEXT_. The exit statuses are those of *lockd-web*(1).
+The variables and files are those of *lockctl*(1) and of *USERS*. The exit statuses are those of *lockd-web*(1).
 
 # EXAMPLES
 

@@ -13,26 +13,21 @@ lockd-web - status page and HTTP gateway for a lockd cluster
 *lockd-web* serves a live page that shows a cluster's nodes, locks, waiters, sessions and lock history. It also provides
 a JSON API, through which any HTTP client can read this data and use leases, sessions and elections.
 
-On the page, _held_ counts each lock once, and _grants_ once per holder. Data that has not been updated for 4 seconds is
-dimmed, and shown with its age. When the user signs out or the credential is refused, the page removes all data.
+On the page, a user with write access can recall and revoke locks, and end cooldowns and sessions, as far as the access
+rules allow. Each action asks for confirmation. It carries the fencing token or the session's ID, so it never affects a
+later holder. For a cooldown or a shared lock, the page can only check just before its request that nothing has changed.
 
-A user with write access can recall and revoke locks, and end cooldowns and sessions, as far as the access rules allow.
-Each action names its target and asks for confirmation. The request carries the fencing token or the session's ID, so it
-never affects a later holder. A cooldown has no token, and the holders of a shared lock have the same one. For these, the
-page checks just before its request that the cooldown is the same, and that no holder has joined.
-
-*lockd-web* is an ordinary client of the cluster and stores no data. It can run on any host that reaches the nodes, and
-several instances can run at once. By default, it is read-only and listens on 127.0.0.1:7680.
+*lockd-web* is an ordinary client of the cluster and stores no data, so several instances can run at once. By default,
+it is read-only and listens on 127.0.0.1:7680.
 
 # OPTIONS
 
 *--listen* _HOST:PORT_
-	The address to listen on. _\*:PORT_ listens on all IPv4 and IPv6 addresses. Port 0 selects a free port, which
-	is printed to standard error. See *SECURITY* for the clients that are served.
+	The address to listen on. _\*:PORT_ listens on all IPv4 and IPv6 addresses. Port 0 selects a free port, which is
+	printed to standard error.
 
 *--open*
-	Allows anonymous reads from any host. This exposes lock names, values, owners and hosts to every client that
-	can reach the port.
+	Allows anonymous reads from any host. This exposes lock names, values, owners and hosts.
 
 *--allow-writes*
 	Allows anonymous reads and writes from this host. Every local process can then acquire and revoke locks, with
@@ -52,19 +47,17 @@ several instances can run at once. By default, it is read-only and listens on 12
 	or a reverse proxy. Omit the port. May be given up to 16 times.
 
 *--endpoints* _LIST_
-	The nodes to connect to, as _HOST:PORT,HOST:PORT_. As for *lockctl*(1), the default comes from
-	_LOCKD_ENDPOINTS_, _~/.config/lockd/lockctl.conf_ or _/etc/lockd/lockctl.conf_.
+	The nodes to connect to, as _HOST:PORT,HOST:PORT_. The default is that of *lockctl*(1).
 
 *--https-cert* _FILE_, *--https-key* _FILE_
 	Serves HTTPS (TLS 1.2 and later) with this certificate and private key.
 
 *--https-ca* _FILE_
-	The certificate authority (CA) that verifies users' client certificates, as a node does. A request whose
-	certificate is not valid yet gets status 503, so that clients wait until the gateway's clock is corrected.
+	The certificate authority (CA) that verifies users' client certificates, as a node does. A certificate that is not
+	valid yet gets status 503.
 
 *--https-crl* _FILE_
-	Certificate revocation lists (CRLs) in PEM format. A client certificate is rejected if it, or any CA between it
-	and the root, is listed. Include the list of every CA in the chain.
+	Certificate revocation lists (CRLs) for client certificates. Include the list of every CA in the chain.
 
 *--jwt-keys* _FILE_, *--jwt-issuer* _ISSUER_, *--jwt-audience* _NAME_
 	Accepts signed tokens of this issuer, whose JSON Web Key Set (JWKS) is in _FILE_, or is fetched if _FILE_ is _-_.
@@ -82,16 +75,14 @@ several instances can run at once. By default, it is read-only and listens on 12
 	or 0. See *DRAINING*.
 
 *--log-format* _FORMAT_
-	The format of the log on standard error. *text*, the default, begins each line with the time and the level,
-	except in the systemd journal, which records both itself. *plain* omits them. *json* writes one object per line,
-	with the members _time_, _level_ and _message_. See LOGGING in *lockd*(8).
+	*text* (the default), *plain* or *json*, as in *lockd.conf*(5).
 
 *--listen-metrics* _HOST:PORT_
 	Serves Prometheus metrics at _/metrics_ on this address, without TLS or authentication. See *METRICS*.
 
 *--check-config*
-	Checks the options, the user file, the JWKS and all TLS files, and exits. It opens no port, so the gateway may
-	be running, and it contacts no issuer. See *TLS FILES*.
+	Checks the options, the user file, the JWKS and all TLS files, and exits. It opens no port and contacts no issuer.
+	Run it under the service's account and with its environment.
 
 *-h*, *--help*
 	Prints a summary of the options.
@@ -101,84 +92,34 @@ several instances can run at once. By default, it is read-only and listens on 12
 
 # API
 
-_/v1/openapi.json_ describes every path, field and response. Reads use GET with query parameters:
+_/v1/openapi.json_ describes every path, field and response, and _HTTP.md_ in _share/doc/lockd_ has examples. Reads use
+GET with query parameters. Writes use POST with a JSON object and _Content-Type: application/json_.
 
-[[ *Path*
-:< *Returns*
-|  /v1/nodes
-:  health, warnings and totals of the cluster, its Raft groups, and the role, lag and lease of each node
-|  /v1/terms
-:  Raft leader changes that this instance has observed in group 1, or in the group of lock _name_
-|  /v1/locks
-:  a page of locks, selected by *prefix*, *find*, *session*, *order*, *offset* and *limit*
-|  /v1/lock
-:  one lock with its holders and waiters; with *waits=true*, also any possible deadlock
-|  /v1/history
-:  recent events of one lock
-|  /v1/watch
-:  lock events as server-sent events; *resume* continues a stream
-|  /v1/election
-:  the leader and candidates of an election; with *leader*, status 409 unless the leader has that value
-|  /v1/observe
-:  an election's leader changes as server-sent events
-|  /v1/sessions
-:  a page of sessions
-|  /v1/visitor
-:  the caller's user, workload and write access
-|  /v1/permissions
-:  whether the access rules let the caller revoke a lock
-|  /v1/tunnel
-:  a WebSocket to a node; see *TUNNELS*
-|  /readyz
-:  whether this instance reaches the cluster; see *HEALTH CHECK*
+[[ *Purpose*
+:< *Paths*
+|  Read the cluster
+:  /v1/nodes, /v1/terms, /v1/sessions
+|  Read locks and elections
+:  /v1/locks, /v1/lock, /v1/history, /v1/election
+|  Stream events
+:  /v1/watch, /v1/observe
+|  Read the caller's identity and permissions
+:  /v1/visitor, /v1/permissions
+|  Connect to a node
+:  /v1/tunnel
+|  Use leases
+:  /v1/lease/acquire, /v1/lease/renew, /v1/lease/release, /v1/lease/batch
+|  Use sessions
+:  /v1/open, /v1/renew, /v1/close, /v1/acquire, /v1/release, /v1/share, /v1/value
+|  Act on other holders
+:  /v1/recall, /v1/revoke (older name: /v1/break), /v1/wake, /v1/end-session
 
-Writes use POST with a JSON object and _Content-Type: application/json_:
-
-[[ *Path*
-:< *Action*
-|  /v1/lease/acquire
-:  acquires an exclusive or shared lease or semaphore permits, or waits for them
-|  /v1/lease/renew
-:  renews a lease or a list of leases, or changes a TTL or value
-|  /v1/lease/release
-:  releases a lease, optionally with a cooldown, or withdraws a request
-|  /v1/lease/batch
-:  many of these three requests, as _application/jsonl_
-|  /v1/open
-:  opens a session
-|  /v1/renew
-:  renews a session
-|  /v1/close
-:  closes a session and releases its locks
-|  /v1/acquire
-:  acquires exclusive locks, shared locks or semaphore permits
-|  /v1/release
-:  releases locks, optionally with a cooldown
-|  /v1/share
-:  downgrades an exclusive lock to shared mode
-|  /v1/value
-:  changes the value of exclusive locks
-|  /v1/recall
-:  asks a holder to release a lock
-|  /v1/revoke
-:  revokes a lock; its older name is /v1/break
-|  /v1/wake
-:  ends a cooldown
-|  /v1/end-session
-:  ends another client's session
-
-The request fields *cooldown_ms* and *unless_cooldown* have the older names *rest_ms* and *unless_resting*.
-
-With *waits=true*, _/v1/lock_ adds the fields *waits*, *possible_deadlock* and *waits_incomplete*. The gateway
-attributes leases and sessions to one process only if they have the same user, client address and *label*, and the label
-has the form _PROGRAM (pid PID on HOST)_.
+With *waits=true*, _/v1/lock_ reports possible deadlocks. The gateway attributes leases and sessions to one process only
+if they have the same user, client address and *label*, and the label has the form _PROGRAM (pid PID on HOST)_.
 
 _/v1/watch_ delays its response headers for up to 2 seconds while the watch starts.
 
 # LEASES
-
-_/usr/local/share/doc/lockd/HTTP.md_ explains leases, sessions and load balancers. This section and the next add the rare
-cases.
 
 An acquire gets status 504 if the cluster has not answered half a second after *wait_ms*, and at the earliest after 1.5
 seconds. With a *wait_ms* of 0, the deadline is *--timeout*. A shutdown also ends waits with status 504.
@@ -186,8 +127,7 @@ seconds. With a *wait_ms* of 0, the deadline is *--timeout*. A shutdown also end
 If clock drift during a long wait would use up more than half of the lease, an acquire with a *request_id* gets status
 202 early, and its repetition returns the grant. An acquire without an ID gets a longer *ttl_ms* instead.
 
-Closing only the sending side of a connection also cancels an acquire. With a *wait_ms* of 0, cancellation begins after
-half a second.
+Closing only the sending side of a connection also cancels an acquire.
 
 Repeating an acquire with the same *request_id* can also set the value and raise the TTL, but only until a renewal has
 changed the lease.
@@ -197,19 +137,17 @@ the same principal on all instances. Anonymous clients have the principal of the
 
 # SESSIONS
 
-An acquire responds within 10 seconds or a quarter of the TTL, whichever is shorter.
-
 A repeated acquire must have the same names and mode (*shared*, *permits*, *of*), and no other *value*, *delay_ms* or
 *hold_ms*. Otherwise it fails with _MISMATCH_.
 
-An acquire fails with _RECALLED_ if its grant is recalled, revoked or in the last tenth of its lease. The gateway releases
-that hold, unless an earlier response has listed it. If an operator ends a waiting session, its acquires fail with
-_CANCELLED_.
+An acquire fails with _RECALLED_ if its grant is recalled, revoked or in the last tenth of its lease. The gateway
+releases that hold, unless an earlier response has listed it. If an operator ends a waiting session, its acquires fail
+with _CANCELLED_.
 
 When a session expires with locks, each lock-delay (*delay_ms*) becomes a cooldown. The gateway logs _event=expired_
 with _kind=http-session_ and the fields of *lockd*(8). _gateway_lease=lost_ means that the gateway had lost its own
-session, so the client may have been unable to renew. Beyond 100 lines a minute and the reserve (see *LIMITS*),
-_event=expiries-omitted_ counts the expiries, and its field _largest_ names the user with the most.
+session, so the client may have been unable to renew. Beyond 100 lines a minute, _event=expiries-omitted_ counts the
+expiries.
 
 # HEALTH CHECK
 
@@ -217,22 +155,18 @@ _/readyz_ is for load balancers. It returns status 200 if, within the last 2.5 s
 majority of the voters, or a leader that is in contact with a majority. Otherwise, and at shutdown, it returns 503.
 A leader election, or a single Raft group without a quorum, affects all instances alike and does not fail the check.
 
-The check accepts GET and HEAD, without authentication and with any Host header or none. The request metrics omit it.
-
-Do not use it as a liveness probe, or as the readiness probe of a pod that also contains a node.
+The check needs no authentication, and accepts any Host header. Do not use it as a liveness probe, or as the readiness
+probe of a pod that also contains a node.
 
 # DRAINING
 
-When a gateway stops, all its clients move to other gateways at once. Those without a spare connection, such as tunnels
-and clients behind a load balancer, can overload these with TLS handshakes.
-With *--drain*, the gateway moves its clients gradually. It picks a moment for each open connection within the first
-three quarters of the drain. At that moment, it aborts the connection's event stream or tunnel. If the connection sends an
-acquire, renewal or batch in the next 4 seconds, the gateway answers with status 503 and closes it. The packages then try
-their next gateway, and waiters keep their positions.
+When a gateway stops, its clients move at once, and their TLS handshakes can overload the other gateways. With
+*--drain*, it moves them gradually: it aborts each stream or tunnel, and answers one request of each other connection
+with status 503 and closes it. The packages then try their next gateway, and waiters keep their positions.
 
 New connections and sessions are served to the end, and _/readyz_ answers 200 with _"draining": true_, because clients
-may have no other gateway. Clients that connect during the drain therefore move only when it ends. The drain ends
-early after 4 seconds without such requests or streams. Give the process 10 seconds more than the drain to exit.
+may have no other gateway. An idle gateway ends the drain after 4 seconds. Give the process 10 seconds more than the
+drain to exit.
 
 # LOAD BALANCERS
 
@@ -258,21 +192,9 @@ Any other error, such as status 403
 
 # ERRORS
 
-The body of an error response is a JSON object whose *error* member has these fields:
-
-*status*
-	A status name from *lockd*(3).
-
-*outcome*
-	Whether the request took effect: _DONE_, _NOT_DONE_ or _UNKNOWN_.
-
-*field*
-	The request field that caused the error, or null. With status 401, it can be _kid_; see *KEYS*.
-
-*message*
-	A human-readable description.
-
-Status 503 has a _Retry-After_ header. In a request, a null field counts as absent, and 10000.0 as an integer.
+The body of an error response is a JSON object whose *error* member has a *status* from *lockd*(3), an *outcome*
+(_DONE_, _NOT_DONE_ or _UNKNOWN_), the request's *field* that caused the error or null, and a *message*. Status 503 has
+a _Retry-After_ header.
 
 # USERS
 
@@ -283,25 +205,19 @@ user = deploy 5d0f8a52c41be9d37a6612fe0c9b84d1 deploy.crt deploy.key
 ```
 
 A second line with the same name and files gives the user a second token during a change. The older name of the key
-_user_ is _visitor_.
-
-Do not quote the fields. A quoted token causes a warning, and is accepted both with and without its quotes.
+_user_ is _visitor_. Do not quote the fields.
 
 A user authenticates with the header _Authorization: Bearer TOKEN_, or with the page's sign-in button. With
 *--https-ca*, the user can instead present any valid certificate with the listed one's key. A user with a certificate
 and _-_ in place of the token has no bearer token.
 
 *lockd-web* connects to the cluster with the user's certificate, so the cluster's access rules apply to each user. The
-user's name is shown as the owner of the user's sessions. If the gateway uses TLS for the cluster, a user without a
-certificate and key is disabled, and a file that has only such users is invalid. Several users can name the same files.
-
-A node identifies the clients of its Unix socket by their account, so users never connect through one. With users,
-*--endpoints* must include a TCP address.
+user's name is shown as the owner of the user's sessions. Several users can name the same files. *--endpoints* must
+include a TCP address, because a Unix socket would identify the gateway's account instead.
 
 A token must have at least 16 bytes; *openssl rand -hex 16* generates one. Paths are relative to the file's directory.
-The file must not be world-readable. At startup and at a reload, a missing certificate disables its user until it
-exists. A disabled user sets *lockd_tls_reload_failed*, and fails *--check-config*. Remove a user's line after
-*lockctl cert revoke*, which deletes the user's files.
+The file must not be world-readable. If the cluster uses TLS, a user without a certificate is disabled, which sets
+*lockd_tls_reload_failed* and fails *--check-config*. Therefore remove a user's line after *lockctl cert revoke*.
 
 # WORKLOADS
 
@@ -316,17 +232,15 @@ claims = oncall sso {"groups": ["sre"], "email_verified": true}
 identify = sso email
 ```
 
-A pattern is the rest of its line: one name, or a non-empty prefix followed by an asterisk. The longest matching
-pattern counts as one condition, and the matching line with the most conditions wins, in any order. A client is refused
-if equally specific lines name two users, or if the winning line's user is missing. A new line can move running
-workloads to another user, who cannot renew their leases. Equal lines are an error, and so are two lines without a
-newline between them.
+A pattern is the rest of its line: one name, or a non-empty prefix followed by an asterisk. The longest matching pattern
+counts as one condition, and the matching line with the most conditions wins, in any order. A client is refused if
+equally specific lines name two users, or if the winning line's user is missing. A new line can move running workloads
+to another user, who cannot renew their leases. Equal lines are an error.
 
 _certificate_
-	Matches the first URI, or else the common names, of a client certificate with the key usage clientAuth. Every CA
-	in *--https-ca* can issue every name that its name constraints permit; those on DNS names do not limit
-	URIs. A bearer token or a listed key takes precedence. After refusing a certificate, the gateway closes the
-	connection, so that the client can present a new one.
+	Matches the first URI, or else the common names, of a client certificate with the key usage clientAuth. Every CA in
+	*--https-ca* can issue every name that its name constraints permit; those on DNS names do not limit URIs. A bearer
+	token or a listed key takes precedence.
 
 _subject_
 	Matches the claim _sub_ of a JSON Web Token that is sent as the bearer token. The token needs a signature with
@@ -339,61 +253,54 @@ _subject_
 _issuer_ = _NAME URL KEYS-FILE_ [_AUDIENCE_]
 	Trusts one of up to 32 further issuers, and needs no options. _NAME_ has up to 32 letters, digits, hyphens and
 	underscores, and _URL_ is the exact claim _iss_. _KEYS-FILE_ is _-_ for OpenID discovery (see KEYS), or the path of
-	a JWKS, relative to the user file. The audience is _lockd_ by default.
+	a JWKS, relative to the user file. The audience is _lockd_ by default. Two issuers cannot have the same URL, so each
+	has only one audience.
 
 _jwt_ = _USER NAME PATTERN_
 	Works like _subject_, but only for the issuer _NAME_. The workload is called _NAME:SUBJECT_.
 
 _claims_ = _USER NAME JSON-OBJECT_
-	Matches a token of the issuer _NAME_ whose claims contain the object. Here and in _identify_, the name _-_ is
-	the issuer of the *--jwt* options. Each string, integer and boolean is one condition, and needs an equal value of
-	the same type. A string can be a prefix with an asterisk. A list needs a list with each of its members, and an
-	object needs an object with each of its claims. For alternatives, write several lines. After a space, write # as
-	_\\u0023_ and ; as _\\u003b_. If a token is refused, the log names the tied lines, or the nearest line and its
-	first claim that differs.
-
-	At most 1,000 lines can have a list, because each searches every new token while other requests wait.
+	Matches a token of the issuer _NAME_ whose claims contain the object. Here and in _identify_, the name _-_ is the
+	issuer of the *--jwt* options. Each string, integer and boolean is one condition, and needs an equal value of the
+	same type. A string can be a prefix with an asterisk. A list needs a list with each of its members, and an object
+	needs an object with each of its claims. For alternatives, write several lines. After a space, write # as _\\u0023_
+	and ; as _\\u003b_. At most 1,000 lines can have a list.
 
 _identify_ = _NAME CLAIM_...
 	Adds _CLAIM=VALUE_ to the workload's name for up to four top-level claims, which share 99 bytes. Only strings
 	and numbers have a value. Spaces, brackets, quotes and bytes outside ASCII become question marks.
 
-A JWKS can have 64 keys, or none. Those for other algorithms or purposes (_use_, _key_ops_), and RSA keys below 2048
-bits or with the exponent 1, are skipped with a warning. If a file becomes unusable, its previous keys stay valid. While
-many tokens without _kid_ are refused, a valid one can get status 503 unless its key was used recently. A token cannot
-be revoked: it works until it expires, or its key or pattern is removed.
+A JWKS can have 64 keys. Those for other algorithms or purposes, and weak RSA keys (below 2048 bits, or with the
+exponent 1), are skipped with a warning. A token cannot be revoked: it works until it expires, or its key or pattern is
+removed.
 
 Leases and sessions belong to the user, so any valid credential of that user can renew them. A workload's locks have the
 host _ADDRESS [WORKLOAD]_, with up to 136 bytes of its name, the pod of a token from Kubernetes, and the identifying
-claims. A session keeps the host with which it was opened. The nodes' log shows that host when a lease expires.
+claims.
 
 # TUNNELS
 
 With *--tunnels*, a WebSocket carries a client's connection to one node. The gateway connects with the user's
 certificate, so the cluster must use TLS, and the gateway must reach the client address of each member. Anonymous
-clients, client certificates without a token, and browsers get status 403. See TUNNELS in *lockd_open*(3) for the client.
+clients, client certificates without a token, and browsers get status 403. See TUNNELS in *lockd_open*(3) for the
+client.
 
 A tunnel allows locks, leases, sessions, elections and reads, and the operations on holders that the user's rules
-permit, such as recalls and switchovers. Whatever the rules say, it denies backups, recovery, changes of the membership,
-the leadership and the slots, and reading or changing rules. Unlike an HTTP session, a session in a tunnel has no secret
-ID, so the workloads of one user can renew, use and close each other's sessions.
+permit, such as recalls and switchovers. Whatever the rules say, it denies backups, recovery, and changes of the
+membership, the leadership, the slots and the rules. It also denies reading the rules, but *lockctl rule test me* shows
+the caller's own. Unlike an HTTP session, a session in a tunnel has no secret ID, so the workloads of one user can
+renew, use and close each other's sessions.
 
-The client sends each new bearer token through its open tunnels. The gateway accepts it only if it has the same issuer,
-subject, pod and user, and then shows its claims with new sessions and leases. Otherwise the previous token stays in
-force. A tunnel ends within a second when its token expires, loses its key or pattern, or maps to another user.
+An open tunnel accepts a new bearer token only if it has the same issuer, subject, pod and user. A tunnel ends within a
+second when its token expires, loses its key or pattern, or maps to another user.
 
-A gateway that has had no answer from any node for 1.75 seconds is cut off, and refuses a tunnel with status 503 so that
-a proxy can try another gateway. It first gives the tunnel's node half a second to answer, so tunnels open as soon as
-the network returns. A gateway that reaches any node accepts the tunnel, and closes it if the requested node is down.
+A gateway that has had no answer from any node for 1.75 seconds refuses tunnels with status 503, so that a proxy can try
+another gateway.
 
-The gateway serves the tunnels of its users in rotation, and reads up to 16 KiB from each of 8 tunnels in a user's turn.
-It ends a tunnel for a request above 48 KiB, which the library never sends, for a request or token that stays unfinished
-for 15 to 30 seconds, and for a token that arrives before the answer to the previous one.
-
-A proxy must pass the headers _Upgrade_ and _Connection_, and keep a connection that is idle for 20 seconds; the gateway
-pings each tunnel every 15 seconds. A proxy must not refuse requests when all gateways have failed recently, as nginx
-does by default. The configurations in _/usr/local/share/doc/lockd/election_ meet these conditions once you add TLS.
-Each client has a tunnel for each node, and nginx needs two of its _worker_connections_ for each.
+A proxy must pass the headers _Upgrade_ and _Connection_, and keep a connection that is idle for 20 seconds. It must not
+refuse requests when all gateways have failed recently, as nginx does by default. The configurations in
+_share/doc/lockd/election_ meet these conditions once you add TLS. Each client has a tunnel for each node, and nginx
+needs two of its _worker_connections_ for each.
 
 # KEYS
 
@@ -401,20 +308,12 @@ With _-_ as the key file, the gateway reads _URL/.well-known/openid-configuratio
 and fetches its _jwks_uri_. It requires verified HTTPS, follows no redirect, and gives each answer 10 seconds and 1 MiB.
 In a pod, the keys of the issuer of the pod's own token come directly from the API server, with that token and its CA.
 
-[[ *Event*
-:< *Time*
-|  Regular fetch
-:  at startup, every 5 minutes, and 30 seconds after a failure
-|  Fetch for a token without a known key, or on SIGHUP
-:  at once, but at most every 5 seconds
-|  A withdrawn key stops working
-:  2 minutes after the fetch, so at most 8 minutes after a reachable issuer withdraws it
-|  An empty key set, or a changed key file, applies
-:  without these 2 minutes
+The gateway fetches keys at startup, every 5 minutes, and 30 seconds after a failure. SIGHUP or a token without a known
+key causes a fetch at once, but at most every 5 seconds.
 
-The 2 minutes let running jobs get a token of the new key. While an issuer is down or its answer is invalid, the last
-good keys stay in force. They are saved in _STATE_DIRECTORY_ for the next start, and used only if the gateway's account
-owns the file.
+A withdrawn key works for 2 minutes after the fetch, so that running jobs can get a new token, and thus for at most 8
+minutes in all. An empty key set or a changed key file applies at once. While an issuer is down, the last good keys stay
+in force. They are saved in _STATE_DIRECTORY_, in a file that the gateway's account must own.
 
 A bad key file or issuer affects only its own tokens, which get status 503 until the gateway has keys for it. A token
 that no known key has signed gets status 401 and, until it expires, the _field_ _kid_ and a _Retry-After_ header.
@@ -442,34 +341,15 @@ _from_ is the address of the connection, which can be a proxy's. The last three 
 
 # TLS FILES
 
-The gateway checks all its TLS files at startup, on SIGHUP, and within two seconds of a change. This includes the users'
-certificates and keys, and the files that the environment or _lockctl.conf_ names.
+The gateway checks all its TLS files, including those of the users, at startup and whenever it reloads them. TLS in
+*lockd.conf*(5) describes their format.
 
-PEM files are UTF-8 text, and may have a byte order mark, CRLF line ends and comments. A certificate or CRL that is
-damaged, indented or does not begin on a new line makes its file invalid.
+It does not start if an HTTPS file is invalid, or if invalid files for the cluster leave it no way to connect. A
+certificate that has expired, is not valid yet, is revoked by *--tls-crl* or has the wrong key usage causes only a
+warning, but fails *--check-config*. SECURITY in *lockd*(8) says when the warnings of an expiry begin.
 
-[[ *Finding*
-:< *At startup*
-:< *--check-config*
-|  An HTTPS file is unreadable or invalid, or does not match its key
-:  exit status 64
-:  fails
-|  The same for a file for the cluster
-:  exit status 64 if no user can connect and no endpoint is a Unix socket; otherwise an error in the log
-:  fails
-|  A certificate has expired, is not valid yet, is revoked by *--tls-crl*, or is not meant for servers (*--https-cert*)
-:  warning
-:  fails
-|  A certificate expires soon, a CA in use has expired, or a CRL is outdated
-:  warning
-:  warns
-
-Warnings about expiry are repeated daily, and when the file expires. Run *--check-config* under the service's account
-and with its environment, so that it finds the same files.
-
-*lockd-web* polls the nodes with its own certificate. If it has none, or the nodes reject it, it uses the first user's
-certificate that works, and shows the result only to authenticated users. If polling fails, the reason is logged once a
-minute. If the cause is in the TLS settings, _/v1/nodes_ reports the *health* _unknown_ and the page shows the reason.
+*lockd-web* polls the nodes with its own certificate. If that does not work, it uses a user's, and shows the result only
+to authenticated users. If the TLS settings prevent polling, _/v1/nodes_ reports the *health* _unknown_.
 
 The page and _/v1/nodes_ show the warnings of *lockctl health*, and those about the gateway's own TLS files. They name
 connected clients only to a caller with the permission *see* for all names, and never name other users of the gateway.
@@ -480,32 +360,25 @@ The HTTPS files, the JWKS and the users' certificates are reloaded within two se
 If a file is invalid, the error is logged once and its previous contents stay in effect. A server certificate does not
 replace the current one if it has expired, is not valid yet, or has none of its host names.
 
-Replace the user file atomically: write a new file with the same group and mode, and rename it, as
-*lockctl setup install* and Kubernetes do. A half-written file can remove users and end their sessions. End the file with
-a newline, or the gateway may consider its last line incomplete. A rejected file is read again when its permissions
-change, or a certificate or key that it names.
+Replace the user file atomically, because a half-written file can remove users and end their sessions: write a new file
+with the same group and mode and a final newline, and rename it.
 
-Send SIGHUP to remove the last user, to load a file without the final newline, or to read a named pipe again. Restart the
-gateway to change options or variables, or a file whose replacement it cannot see: a systemd credential
+Send SIGHUP to remove the last user, to load a file without the final newline, or to read a named pipe again. Restart
+the gateway to change options or variables, or a file whose replacement it cannot see: a systemd credential
 (*LoadCredential=*), a Kubernetes _subPath_ mount, a bind-mounted file or an anonymous pipe.
 
 Credentials are checked for each request, also on an open connection. An event stream ends within a second when its
-bearer token or client certificate is no longer valid. If the nodes reject the user's certificate, the stream is aborted
-after a comment line that begins with _: error:_, and new streams get status 403. Other requests to the cluster fail
-with status 503 or 504, and the message gives the cause.
+bearer token or client certificate is no longer valid. If the nodes reject the user's certificate, streams end and new
+ones get status 403, and other requests get status 503 or 504.
 
-All users share one cached list of locks, of which each sees the part that the access rules allow. A user loses access
-to it within five seconds when the user's rules change or the nodes reject the user's certificate. A rule for another
-principal that hides a longer prefix applies at the latest with the next refresh, after 1 to 15 seconds.
-
-A user with a certificate gets the cached list only while some node accepts that certificate.
+A change of a user's rules applies to the cached list of locks within five seconds. Another principal's rule that hides
+a longer prefix can take 15 seconds.
 
 # RESTORE AND FORCED RECOVERY
 
-*lockd-web* needs no restart after *lockd restore* or *lockd recover*. It switches to the new cluster and logs a warning
-about 5 to 15 seconds after a node at one of its endpoints has a leader. Sessions of the old cluster then report
-_SESSION_EXPIRED_, and waiting lease requests get status 504. Event streams end with an _id_ from which they resume with
-a gap. Tunnels reconnect.
+*lockd-web* needs no restart after *lockd restore* or *lockd recover*. It switches to the new cluster about 5 to 15
+seconds after that cluster has a leader. Old sessions then report _SESSION_EXPIRED_, waiting lease requests get status
+504, event streams resume with a gap, and tunnels reconnect.
 
 While its own cluster has no leader, *lockd-web* treats any other cluster at its endpoints in this way. Remove the
 address of a retired node from *--endpoints* before another cluster reuses it.
@@ -524,8 +397,8 @@ it with *systemd-sysusers*. Give it access to private files with *chgrp lockd-we
 
 # METRICS
 
-*--listen-metrics* serves these metrics, and the usual _process\__ metrics. They contain no names of users or
-locks. _/usr/local/share/doc/lockd/monitoring_ has alert rules for Prometheus.
+*--listen-metrics* serves these metrics, and the usual _process\__ metrics. They contain no names of users or locks.
+_share/doc/lockd/monitoring_ has alert rules for Prometheus.
 
 *lockd_gateway_requests_total*{_request_, _code_}
 	Answered requests, by API path and HTTP status. Static files and unknown paths count as _other_.
@@ -551,18 +424,17 @@ locks. _/usr/local/share/doc/lockd/monitoring_ has alert rules for Prometheus.
 	1 if the last poll of the cluster was answered.
 
 *lockd_tls_expiry_timestamp_seconds*{_file_}
-	The earliest expiry in each TLS file. _file_ is the name of the option, or _user-cert_ for the certificates of
-	all users; the log names the user. An unused CA does not count if it has expired or lives under a week.
+	The earliest expiry in each TLS file. _file_ is the name of the option, or _user-cert_ for the certificates of all
+	users.
 
 *lockd_tls_warning_timestamp_seconds*{_file_}
-	When the warnings begin: in the last sixth of a certificate's lifetime, and at most 28 days before its expiry.
-	For a lifetime under a week, they begin in the last twentieth.
+	The time from which each file needs a warning.
 
 *lockd_tls_reload_failed*
 	1 while the gateway rejects a TLS file.
 
 *lockd_config_reload_failed*
-	1 while the gateway rejects its changed user file or JWKS, so that the previous one stays in effect.
+	1 while the gateway rejects its changed user file or JWKS.
 
 *lockd_gateway_build_info*{_program_, _version_}
 	Always 1.
@@ -570,9 +442,8 @@ locks. _/usr/local/share/doc/lockd/monitoring_ has alert rules for Prometheus.
 # SIGNALS
 
 *SIGHUP*, *systemctl reload lockd-web*
-	Reloads the user file, the JWKS and the certificates.
-	Users keep their sessions if their name and file paths are unchanged. Connections and event streams
-	stay open, and only new ones get a new server certificate.
+	Reloads the user file, the JWKS and the certificates. Users keep their sessions if their name and file paths are
+	unchanged. Connections and event streams stay open.
 
 	A removed user is rejected from then on, and the gateway ends its waits, streams, idle connections and sessions.
 	Its locks, and the sessions that hold them, last until their TTL has passed.
@@ -599,41 +470,38 @@ With *--users* and without *--https-cert*, the gateway refuses to start unless i
 address. If a service mesh or a proxy encrypts the bearer tokens on the network, set _LOCKD_ALLOW_PLAINTEXT=1_, and give
 the proxy's name to *--host*.
 
-A holder on another host is shown with its IP address, which a proxy can pass on in _X-Forwarded-For_. Like the host
-name that a native client reports, this address is not verified and never grants access.
+A remote holder is shown with its IP address, which a proxy can pass on in _X-Forwarded-For_. This address is not
+verified and never grants access.
 
-The _Host_ and _Origin_ headers are checked to block cross-site requests from browsers. The page cannot be framed, and
-displays lock names and values as plain text. With a client certificate, or behind a proxy that adds the bearer token,
-it offers no sign-out.
+The _Host_ and _Origin_ headers are checked to block cross-site requests from browsers, and the page cannot be framed.
 
 # LIMITS
 
-The limits on names, values, TTLs and cooldowns are those of *lockctl*(1). Status 400 names the limit that was exceeded.
+The limits on names, values, TTLs and cooldowns are those of *lockctl*(1).
 
-Each instance supports 256 users, in a file below 1 MiB. A request body can be up to 128 KiB, and a batch or a list can have
-1000 entries. When one of the following limits is reached, requests get status 503 and do not renew their session, and a
-warning is logged at most every 10 seconds. The warning names the affected user and the largest one. Single requests to
-renew, release or close are always admitted.
+Each instance supports 256 users, in a file below 1 MiB. A request body can be up to 128 KiB, and a batch or a list can
+have 1000 entries. When one of the following limits is reached, requests get status 503 and do not renew their session,
+and a warning names the affected user and the largest one. Single requests to renew, release or close are always
+admitted.
 
-Each shared limit has a reserve for light users, so *lockd_gateway_limit_used* can exceed *lockd_gateway_limit_max*; see
-"Sharing a cluster" in _GUARANTEES.md_. All anonymous clients count as one user.
+Each shared limit has a reserve as under SHARED LIMITS in *lockd*(8). All anonymous clients count as one user.
 
 [[ *Name*
 :< *Limit*
 |  connections
-:  16384; a new one then replaces the one that has been idle longest, starting with users who have many idle ones
+:  16384; a new one then replaces an idle one
 |  waiters
 :  6144 requests that may wait for locks
 |  waiters_per_lock
-:  two thirds of the _waiters_ that other locks leave: 4096 at most, or 2096 while 3000 requests wait for other locks
+:  two thirds of the _waiters_ that other locks leave, so 4096 at most
 |  streams
 :  6144 event streams
 |  watches
 :  256 of these for _/v1/watch_
 |  node_watches
-:  a node's limit on watches; the stream ends with a comment that begins with _: error_, and its client can resume it
+:  a node's limit on watches; the stream ends with a comment that begins with _: error_, and can be resumed
 |  stream_events
-:  4096 unsent events per stream; the stream then ends, and its client can resume it
+:  4096 unsent events per stream; the stream then ends, and can be resumed
 |  requests
 :  2048 other pending requests
 |  batched_requests
@@ -645,7 +513,7 @@ Each shared limit has a reserve for light users, so *lockd_gateway_limit_used* c
 |  holds_per_session
 :  1024
 |  tunnels
-:  12288, besides the other connections; a client has one for each node, and a further one gets status 429
+:  12288, besides the other connections; a further one gets status 429
 |  buffered_kib
 :  256 MiB in all request bodies and tunnel buffers that exceed 32 KiB each; a tunnel that needs more ends
 
@@ -653,15 +521,12 @@ These numbers need a limit of 17408 open files, or 20753 with 256 users at start
 warning is logged. The full reserve of connections needs 24576. Tunnels need 24576 more. Idle connections and
 unfinished TLS handshakes are closed after 45 seconds.
 
-The cluster's limits on locks and waiters, and deadlock detection (*unless_deadlock*), apply per Raft group.
+Deadlock detection (*unless_deadlock*) applies per Raft group.
 
 # ENVIRONMENT
 
-_LOCKD_WEB_ANONYMOUS=local_
-	Lets every account of this host read without credentials. See *SECURITY*.
-
-_LOCKD_ALLOW_PLAINTEXT=1_
-	Accepts bearer tokens from the network without HTTPS.
+_LOCKD_WEB_ANONYMOUS=local_, _LOCKD_ALLOW_PLAINTEXT=1_
+	See *SECURITY*.
 
 _STATE_DIRECTORY_
 	Stores fetched keys. The default is _$XDG_STATE_HOME/lockd-web_, or _~/.local/state/lockd-web_.

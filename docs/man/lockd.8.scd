@@ -18,30 +18,24 @@ lockd - node of a replicated lock and lease service
 # DESCRIPTION
 
 *lockd* runs one node of a distributed lock service. The nodes replicate every grant with Raft, so a cluster of 2f+1
-nodes remains available while any f of them are down. Clients use the C library, *lockd*(3), or the command-line tool,
-*lockctl*(1).
+nodes remains available while any f of them are down. Without arguments, it runs a single-node cluster on
+127.0.0.1:7600.
 
-Without arguments, *lockd* runs a single-node cluster on 127.0.0.1:7600.
-
-By default, connections are neither authenticated nor encrypted. See *SECURITY*.
-
-The guides that this page names, such as _OPERATIONS.md_, are in _share/doc/lockd_.
+The guides that this page names are in _share/doc/lockd_.
 
 # OPTIONS
 
 *--config* _FILE_
-	Reads the configuration from _FILE_. See *lockd.conf*(5).
+	Reads _FILE_; see *lockd.conf*(5). By default, *lockd* reads no file.
 
 *--*_KEY_ _VALUE_
 	Sets any key of *lockd.conf*(5), overriding the file and the environment. *--peer* flags replace the entire
 	peer list.
 
 *--check-config*
-	Validates the file, the environment and the flags, reports errors, and exits. If the data directory is readable,
-	it also checks the timing keys against the cluster's *promise-ms*. The node may be running.
-
-	If *CREDENTIALS_DIRECTORY* is not set, TLS files without a setting are taken from _/etc/credstore_, as
-	_lockd.service_ would take them. Only root can read that directory.
+	Validates the configuration and exits. The node may be running. If the data directory is readable, the timing keys
+	are also checked against the cluster's *promise-ms*. Run it as root, so that it finds the service's TLS files in
+	_/etc/credstore_.
 
 *--version*
 	Prints the release and the commit, in the form RELEASE+gCOMMIT.
@@ -51,22 +45,13 @@ The guides that this page names, such as _OPERATIONS.md_, are in _share/doc/lock
 
 # OFFLINE COMMANDS
 
-*check*, *recover*, *reset* and *restore* work on the data directory of a stopped node, and fail if it is in use. Run
-them as root with the service's configuration file, or with the options with which you start the node.
+*check*, *recover*, *reset* and *restore* work on the data directory of a stopped node. Run them as root with the
+service's own configuration file, not a copy, and repeat any flag or variable that you have added to the unit. They then
+use the service's data directory, and otherwise the user's (see *data* in *lockd.conf*(5)). If either could be meant,
+they ask for *--data*. New files belong to the directory's owner.
 
-Without *--yes*, *recover*, *reset* and *restore* print their plan and exit with status 64. If one of them is
-interrupted, run it again; the node does not start until it has completed.
-
-If *--config* names the service's file and *data* is not set, the commands use the service's data directory. They ask
-for the directory if the unit has its own *--data* or *LOCKD_CONF_DATA*, or if the user's default directory (see *data*
-in *lockd.conf*(5)) also contains a node's data. Repeat any other flag or variable that you have added to the unit, such
-as *--node*.
-
-With another file or none, they use the user's default directory. Except in a drill, *restore* refuses it if the service
-has settings, a data directory or a key in _/etc/credstore_, or if the file is a copy of the service's. The other commands
-refuse such a copy if both directories exist.
-
-Files that the commands create belong to the owner of the data directory, even if root runs them.
+Without *--yes*, *recover*, *reset* and *restore* only print their plan. If one of them is interrupted, run it again;
+the node does not start until it has completed.
 
 # BOOTSTRAPPING A CLUSTER
 
@@ -77,10 +62,8 @@ systemctl enable --now lockd
 ```
 
 The node with the lowest ID waits until it has contacted all the others and found them uninitialised. It then writes the
-initial membership. Until then, requests fail because there is no leader.
-
-There is no bootstrap while a listed node belongs to a cluster, or has no data because of a reset, a repair or a failed
-restore. To add nodes, see _OPERATIONS.md_; to replace a lost cluster, see _RECOVERY.md_.
+initial membership. There is no bootstrap while a listed node belongs to a cluster, or has no data because of a reset, a
+repair or a failed restore: an empty cluster would grant locks that clients still hold.
 
 To start over with an empty cluster, which knows none of the old locks and rules, stop the clients. Then run this on all
 nodes before you start any of them:
@@ -99,32 +82,25 @@ member's addresses, update its *peer* line, restart it, and record the change:
 lockctl cluster address 3 --peer-address 10.0.0.13:7601 --client-address 10.0.0.13:7600
 ```
 
-If a member does not respond at its recorded address for 3 seconds, nodes also try its address in the *peer* list. This
-allows a cluster to restart after all its addresses have changed. Update the list on every node before you start them.
-Each node then logs the address change that you need to record.
+Nodes also try a member's address in the *peer* list after the recorded one has failed for 3 seconds. To change all
+addresses at once, update the list on every node, start them, and record the changes that they log.
 
 # RESETTING A NODE
 
-*lockd reset* sets a node's data aside. The node then has an empty data directory and belongs to no cluster:
+*lockd reset* moves a node's files to the subdirectory _previous-1_ (next time, _previous-2_), and deletes no data:
 
 ```
 systemctl stop lockd
 lockd reset --config /etc/lockd/lockd.conf --yes
 ```
 
-The command moves the node's files to the subdirectory _previous-1_ (next time, _previous-2_), and deletes no data.
+The node can then be added to a cluster, or receive a backup. It takes part in a bootstrap only after a reset with
+*--start-over*. A member must rejoin; see _OPERATIONS.md_.
 
-The node can then be added to a cluster, or receive a backup with *lockd restore*. It takes part in no bootstrap,
-because an empty cluster would grant locks that clients still hold. Its log and *lockctl health* say so. To allow a
-bootstrap, repeat the command with *--start-over*.
+Do not move or delete the data directory instead. Under _lockd.service_, that removes only a symbolic link.
 
-Do not move or delete the data directory instead. Under _lockd.service_, that removes only a symbolic link, and the node
-starts again with its old data.
-
-To undo a reset that was a mistake, set *data* to the subdirectory before you start the node. Never do so after the
-cluster has been recovered or restored. The subdirectory is otherwise unused, and you can delete it to free the space.
-
-A member whose data is lost or reset must *rejoin*: see "Rejoin with the same ID" in _OPERATIONS.md_.
+To undo a reset, set *data* to the subdirectory before you start the node. Never do so after the cluster has been
+recovered or restored.
 
 # FORCED RECOVERY
 
@@ -135,40 +111,34 @@ new single-node cluster. Follow the steps in _RECOVERY.md_, or the old and the n
 - The cluster gets a new cluster ID (_incarnation_). Existing sessions keep their locks until they expire.
 - The node advertises the addresses in its own *peer* line, or else *listen-peer* and *listen-client*.
 - New fencing tokens are greater than _E_ × 2^40, where _E_ is the epoch. By default, _E_ is the previous epoch plus
-  one, or the number of 256-second intervals since 2025-01-01 UTC if that is greater. The clock determines the first
-  token within the epoch.
+  one, or the number of 256-second intervals since 2025-01-01 UTC if that is greater.
 
-The command also accepts a log that may lack its last entries, with which a node refuses to start. It warns of such a
-log, and prints the number of entries that are known to be missing. There are two usual causes:
-
-- The directory was copied while the node ran. A copy whose files are inconsistent in other ways is refused as corrupt,
-  so use *lockctl backup* for backups.
-- *sqlite3*(1) has opened _raft.db_ after a crash, and has removed _raft.db-wal_. Use that tool only on a copy.
+The command also accepts, with a warning, a log that may lack its last entries, with which a node refuses to start. This
+happens if the directory was copied while the node ran, or if *sqlite3*(1) has removed _raft.db-wal_ after a crash. Use
+*lockctl backup* for backups, and *sqlite3* only on a copy.
 
 # BACKUP AND RESTORE
 
-*lockd restore* verifies a file of *lockctl backup*, and creates a new single-node cluster from it. _RECOVERY.md_ has
-the steps. The data directory must be empty, absent or reset. The cluster has the Raft groups and access rules of the
-backup, and no sessions. The command prints the administrators. If it fails with *--yes*, the empty directory takes part
-in no bootstrap, as after a reset.
+*lockd restore* verifies a file of *lockctl backup*, and creates a new single-node cluster with its Raft groups and
+access rules, and no sessions. The data directory must be empty, absent or reset. _RECOVERY.md_ has the steps.
 
 New fencing tokens exceed all earlier ones, including those issued after the backup, *if the system clock is correct*.
 The epoch is chosen as in *FORCED RECOVERY*. The command fails if the clock is earlier than the backup, or if *--epoch*
-is less than the default. In the following cases, the default can be too low, so pass an *--epoch* greater than any that
-the cluster has used, and than its latest token divided by 2^40:
+is less than the default.
 
-- A previous recovery or restore used *--epoch*, or ran with a clock that was ahead of the present one.
-- The cluster was recovered or restored several times within a few minutes.
+The default can be too low if an earlier recovery or restore used *--epoch*, had a clock that was ahead, or ran within
+the last few minutes. Then pass an *--epoch* greater than any that the cluster has used, and than its latest token
+divided by 2^40.
 
 # WAITING PERIOD
 
 After *lockd recover*, *lockd restore* and *lockctl cluster recover*, the recovered groups grant no locks for the
-longest TTL or handover period on record; _RECOVERY.md_ explains the risks. The record includes every open session and
-every lease by name that has ever held a lock. For a restore, it also includes every session that has ever held a lock.
+longest TTL or handover period on record. The record includes every open session and every lease by name that has ever
+held a lock. For a restore, it also includes every session that has ever held a lock.
 
 Meanwhile, try-locks fail, other acquires wait in order, sessions cannot be handed over, and these groups move no slots.
-The period runs only while the group has a leader. Each restart or leader change adds up to one second. Cooldowns and
-lock-delays continue with the time that was left in the surviving data.
+The period runs only while the group has a leader, and each restart or leader change adds up to one second. Cooldowns
+and lock-delays continue with the time that was left in the surviving data.
 
 # SUPERSEDED CLUSTER
 
@@ -183,15 +153,10 @@ A cluster created with *--drill* is no successor, and never stops a node. It can
 
 ## Protection of a running cluster
 
-*lockd recover* and *lockd restore* first connect to the client addresses of the recorded members and of the *peer*
-lines. They wait 3 seconds, or twice *election-ms-max* if that is longer. They refuse to continue in two cases:
-
-- A leader of a cluster that they would supersede answers. If it has just lost its quorum, retry after
-  *check-quorum-ms*.
-- A majority of the nodes runs, but TLS files are missing or rejected. Run the command as root with the node's
-  *--config*.
-
-*A missing answer does not prove that the old cluster has stopped.* For example, a firewall may block its ports.
+*lockd recover* and *lockd restore* first ask the recorded members and the *peer* lines for a leader. They wait 3
+seconds, or twice *election-ms-max* if that is longer. They refuse to continue if the old cluster has a leader, or if a
+majority runs but cannot be asked for lack of valid TLS files. *A missing answer does not prove that the old cluster has
+stopped.*
 
 *--supersede* skips the check, so the new cluster can stop a healthy one. The check is also skipped with *--drill*, and
 for a copy whose addresses and *peer* lines name no old member. For a restore, a new peer address is enough.
@@ -207,9 +172,8 @@ _/usr/local_ for that prefix) can set these variables:
 	*ReadWritePaths=*.
 
 *BACKUP_KEEP*
-	The number of backups to keep in the directory, by default 14. Hosts that share a directory share this number.
-	Only a successful run deletes older ones. It never deletes backups of other clusters, such as those from before
-	a recovery.
+	The number of backups to keep in the directory, by default 14. Hosts that share a directory share this number. Only
+	a successful run deletes older ones, and only those with the same cluster ID.
 
 # FAILURE TOLERANCE
 
@@ -224,11 +188,10 @@ _stopping_
 	It is shutting down.
 
 _disk-stalled_
-	A write has been pending for 4 s, or for *election-ms-max* if that is longer. A node that has written nothing for
-	2 s makes a test write, and is also in this condition while that fails with an I/O error.
+	A write has been pending for 4 s, or for *election-ms-max* if that is longer, or an idle node's test write fails.
 
 _disk-full_
-	A write to the log or of a checkpoint has found the disk full, or the node could not write a temporary file.
+	Its disk has no room for the log, a checkpoint or a snapshot.
 
 _data-missing_
 	Its files were deleted, replaced or hidden.
@@ -247,22 +210,19 @@ _disconnected_
 
 # FAILOVER TIMES
 
-For a new cluster in one data centre, *promise-ms = 100* in *lockd.conf*(5) halves the pause after a crash of the
-leader's process. The setting is as safe as the default, because the leader lease shrinks with it. Its costs and limits
-are:
+For a new cluster in one data centre, *promise-ms = 100* in *lockd.conf*(5) safely halves the pause after a crash of the
+leader's process. It does not help if the leader's host freezes or loses its network.
 
-- The leader answers reads and keep-alives by itself only while its leader lease is valid, and otherwise needs a round
-  trip to a majority. The lease lapses when a heartbeat is 32 ms late, instead of 114 ms.
-- Failover is no faster if the leader's host freezes or loses its network.
-- If you later change to *profile = wan*, the cluster keeps this value, and so still sends heartbeats every 50 ms.
+The leader lease then lapses when a heartbeat is 32 ms late, instead of 114 ms, so more reads and keep-alives need a
+round trip to a majority. The value cannot be changed later, even with *profile = wan*.
 
 # UPGRADING
 
 Features that change the log are enabled only when every member, including learners, supports them. The leader then
-raises the state machine version, and each node logs _event=machine-version_. *lockctl status* shows the progress in the
-columns MACHINE and KNOWN. A permanently failed member blocks the version change until you remove it.
+raises the state machine version, and each node logs _event=machine-version_. A permanently failed member blocks the
+version change until you remove it.
 
-An older *lockd* then rejects the data directory. A joining node must be at least as new as the members.
+After that change, an older *lockd* rejects the data directory. A joining node must be at least as new as the members.
 _OPERATIONS.md_ has the steps of an upgrade.
 
 Nodes periodically compare hashes of their state. A node whose state differs from the majority's logs this and stops. If
@@ -273,66 +233,47 @@ agrees, the leader logs _event=states-differ_ and takes no other action.
 
 ## Full disk
 
-The node logs the condition once, truncates the _reserve_ file, and uses the freed space to finish the writes that it
-has accepted. It then neither leads nor votes, and rejects writes with DISK_FULL. It continues to serve stale reads, and
-to replicate the log for as long as the space lasts. *lockctl status* shows the condition. If it leaves the cluster
-without a leader, clients are told the cause.
-
-The node resumes automatically when there is enough free space to restore the reserve. An existing node can start on a
-full disk if its reserve is intact; a new node cannot. An exceeded disk quota is treated as an I/O error.
+The node uses the space of its _reserve_ file to finish the writes that it has accepted. It then neither leads nor
+votes, and rejects writes with DISK_FULL, but still serves stale reads. It resumes when there is space to restore the
+reserve. An existing node can start on a full disk if its reserve is intact. An exceeded disk quota is an I/O error.
 
 ## Failed snapshot
 
-A snapshot for another node or for a backup is a temporary file in the data directory. If the node cannot write it, for
-example for lack of space or inodes, it logs the error and builds the snapshot in memory. It is then _disk-full_ for at
-least 5 s, and until it can create a file and has the space for that snapshot. A node that cannot read its snapshot, or
-cannot create the file for its test writes, is also _disk-full_.
-
-Such a node still votes and accepts writes. It hands its groups to a healthy voter if there is one, and is then avoided
-like a node with a slow disk.
+A snapshot for another node or for a backup is a temporary file in the data directory. A node that cannot write it
+builds the snapshot in memory, and is _disk-full_ until it has the space. It hands its groups to a healthy voter, but
+still votes and accepts writes.
 
 ## Missing data
 
-Twice a second, the node checks that the path of its data directory still leads to the _superblock_, the databases and
-the WAL files that it has open. If it does not, the node logs an error, and is _data-missing_ until the same files
-return. *lockctl health --can-stop* refuses it, and does not count it when another node is to be stopped.
+A node whose open files were deleted, replaced or hidden logs an error within a second, and is _data-missing_ until the
+same files return. It hands over its groups, but continues to vote and to replicate, so that holders keep their locks
+and a backup is possible. *Its data is lost when it stops*; see _RECOVERY.md_.
 
-The node hands over its groups as after a failed snapshot. It continues to vote and to replicate, so that holders keep
-their locks and a backup is possible even if all nodes are affected. "Deleted data" in _RECOVERY.md_ has the remedy.
-
-The check sees only the node's own mounts. A service or container that has the directory as a bind mount notices a
-deletion, but not a rename of the directory on the host. A file that is overwritten in place counts as corruption.
+A node that has the directory as a bind mount does not notice a rename on the host.
 
 ## I/O error
 
-If a write or fsync fails for any other reason, the contents of the disk are unknown. The node exits with status 70,
-without retrying or acknowledging further requests. The last log line names the file, the operation and the error.
+If a write or fsync fails for any other reason, the contents of the disk are unknown, so the node exits with status 70.
 Repair the disk and restart the node.
 
 ## Slow disk
 
 If one write takes longer than *stall-ms*, a leader transfers leadership as soon as a majority shows that it can write
-faster. If all disks stall, the leader stays: writes wait, but reads and keep-alives continue. A slow follower causes no
-delay as long as the other nodes form a majority. Elections allow for slow writes without a change of settings.
+faster. If all disks stall, the leader stays: writes wait, but reads and keep-alives continue.
 
-A voter counts as slow once its writes have taken at least 100 ms for 10 s, while enough other voters for a quorum have
-been at least four times as fast. It logs _event=disk-speed slow=1_ and hands over its groups, and *lockctl health*
-names it. It still counts towards a quorum.
+A voter is slow once its writes have taken at least 100 ms for 10 s, while a quorum of the others has been four times as
+fast. It logs _event=disk-speed slow=1_ and hands over its groups, but still counts towards a quorum.
 
 Other leaders avoid such a node, whatever its priority, until a minute after it was last slow. This period doubles each
-time that the node turns slow or hands over after a stall while it leads, up to 64 minutes. A single stall causes no
-avoidance. The period is a minute again after 30 minutes without avoidance, or after a restart of the node.
-*lockctl cluster transfer* makes a repaired node the leader at once.
-
-If all faster voters are avoided, a slow leader keeps its groups for at most its own period, and a stalled leader for
-about 4 s.
+time that its disk is slow or stalls while it leads, up to 64 minutes. *lockctl cluster transfer* makes a repaired node
+the leader at once.
 
 A write that takes 150 ms or more causes the warning _the disk is slow_, at most once a minute.
 
 # SHARED LIMITS
 
-Each limit below has a reserve for principals that use little; see "Sharing a cluster" in _GUARANTEES.md_. At a limit,
-the node refuses with _BUSY_, and logs at most one line in 10 s for each resource:
+Each limit below has a reserve of a further eighth for principals that use little. At a limit, the node refuses with
+_BUSY_, and logs at most one line in 10 s for each resource:
 
 ```
 event=limit-reached resource=connections limit=8192 who="user:app" largest="user:app" largest_count=8192
@@ -341,9 +282,8 @@ event=limit-reached resource=connections limit=8192 who="user:app" largest="user
 _who_ is the refused principal, and _largest_ the principal that uses the most. The resources are:
 
 _connections_
-	*max-connections* (8192), or 384 less than the hard limit on open files if that is lower. A connection that the
-	node proxies to another node counts twice. The default's full reserve needs 14336 open files; with 768 it is 48
-	connections.
+	*max-connections* (8192), or 384 less than the hard limit on open files if that is lower. A connection that the node
+	proxies to another node counts twice.
 
 _requests_, _request-bytes_
 	131072 reads and commands in progress, with 16 MiB. Waiters in lock queues do not count.
@@ -368,13 +308,13 @@ _backups_
 	The node shuts down gracefully and exits with status 0. A leader transfers leadership first.
 
 *SIGHUP*
-	The node reloads its certificates and some keys; see *lockd.conf*(5). It logs the changed keys that need a
-	restart. An invalid configuration is logged and ignored, and *lockctl health* warns of it.
+	The node reloads its certificates and some keys (see *lockd.conf*(5)), and logs the changed keys that need a
+	restart. An invalid configuration is logged and ignored.
 
 # DATA DIRECTORY
 
-The data contains session secrets, so *lockd* creates its files for their owner only, whatever the umask. At startup, it
-removes any other access from the files and subdirectories below. The mode of an existing data directory stays as it is.
+The data contains session secrets, so *lockd* makes its files accessible only to their owner. The mode of an existing
+directory does not change.
 
 _superblock_
 	The node's identity, Raft term and vote.
@@ -391,39 +331,32 @@ _lock_
 _reserve_
 	Space reserved for use when the disk is full.
 
-_past_
-	The identities of the corrupt directories that this one replaces, and the corruption found in them.
-
-_damaged-1_, _damaged-2_, ...
-	The files of those corrupt directories.
+_damaged-1_, _damaged-2_, ..., _past_
+	The files of corrupt directories that this one replaces, and a record of the corruption.
 
 _write-time_
-	The time of the last log write, which lets timers count the downtime of a restart. It is ignored after a reboot
-	and can be deleted safely.
+	The time of the last log write, which lets timers count the downtime of a restart.
 
 _revocations_
-	The CRLs that the node enforces, in PEM format. Absent if no certificate is revoked. See SECURITY.
+	The certificate revocation lists (CRLs) that the node enforces, in PEM format.
 
 _tls-required_
-	The node has last run with *tls = require*; see that key in *lockd.conf*(5).
+	The node has last run with *tls = require*.
 
 _found-damaged_
 	Corruption that the node detected while running. The next start begins a repair.
 
 _old-copy_
-	Present if other nodes have reported that this directory was rolled back. The directory cannot be opened.
+	Other nodes have reported that this directory was rolled back.
 
 _superseded_
-	Present if a recovery or restore has replaced the node's cluster. The node refuses to serve.
+	A recovery or restore has replaced the node's cluster.
 
 _successors_
 	The successors for which the node has stopped. Keep this file when you undo a stop.
 
-_restoring_, _resetting_
-	Present while a restore or reset is incomplete.
-
-_incomplete_
-	Present if *lockd recover* has found _raft.db-wal_ missing, until the recovery has completed.
+_restoring_, _resetting_, _incomplete_
+	A restore, a reset, or a recovery without _raft.db-wal_ has not completed.
 
 _join-only_
 	Left by a reset or restore. While the node has no data, it takes part in no bootstrap.
@@ -433,77 +366,49 @@ _previous-1_, _previous-2_, ...
 
 ## Corruption and automatic repair
 
-The node verifies everything that it reads from the directory. It detects flipped bits, truncated or missing files,
-unreadable sectors and the loss of acknowledged entries. It never uses corrupt files again, because they may have lost a
-vote. A node that detects corruption while running exits with status 70.
+The node detects flipped bits, truncated or missing files, unreadable sectors and the loss of acknowledged entries. It
+never uses corrupt files again, because they may have lost a vote. A running node that finds corruption exits with
+status 70.
 
-At startup, a node with a corrupt directory is repaired from the other nodes. No operator action is needed, and
-*lockctl status* reports the repair. The node logs three steps:
+At startup, a node with a corrupt directory is repaired automatically. It logs *damaged:* with the cause, *set aside:*
+when it has moved its files to _damaged-1_, and *restored: caught up by node* _N_ when it votes again. You can then
+delete that subdirectory. The node exits instead if *repair = no* is set, if it knows no peers, if the directory's
+identity is unreadable, or if eight _damaged-_ subdirectories suggest a failing disk.
 
-*damaged:*
-	The node has detected corruption. The message gives the kind and the location.
+Repair requires a healthy majority, during a membership change also of the new voters. Without one, the affected nodes
+wait for their original cluster, and join no other until you reset them.
 
-*set aside:*
-	The node has moved its files to the subdirectory _damaged-1_ (next time, _damaged-2_). They are kept only for
-	diagnosis, and you can delete them. The node then rejoins with an empty store, which needs a quorum of the others.
-
-*restored: caught up by node* _N_
-	The node has caught up and votes again.
-
-In the following cases, the node leaves its files in place and exits with a message that gives the remedy:
-
-- *repair = no* is set in *lockd.conf*(5).
-- The node has no known peers.
-- The identity of the directory is unreadable.
-- Eight _damaged-_ subdirectories exist, which suggests a failing disk. Replace the disk, and let the node rejoin.
-- The node lacks memory, file descriptors or permissions. These errors are not treated as corruption.
-
-Repair requires a healthy majority. Without one, the affected nodes log that *lockd restore* is needed and continue to
-wait for their original cluster. They never join or bootstrap another one, including a cluster created by
-*lockd recover* or *lockd restore*. To add such a node to the new cluster, reset it first.
-
-If there is no backup, look for a subdirectory that *lockd check* accepts, or for which it names *lockd recover* as
-the remedy of every problem:
+If the majority is lost and there is no backup, look for a subdirectory that *lockd check* accepts, or for which it
+names *lockd recover* as the remedy of every problem:
 
 ```
 systemctl stop lockd
 lockd check /var/lib/lockd/damaged-1
 ```
 
-Set *data* to that subdirectory in *lockd.conf*(5), and follow *FORCED RECOVERY*.
-
-A membership change in progress also needs a majority of the new voters. If that majority depends on the corrupt node,
-as when a cluster grows from one voter to two, the change can be neither completed nor reverted. See *FORCED RECOVERY*.
+Set *data* to that subdirectory, and follow *FORCED RECOVERY*.
 
 ## Empty directory
 
 The cluster rejects a node that has a member's ID but an empty data directory, because the original directory might
-still exist. If it is lost, let the node rejoin; see *RESETTING A NODE*.
+still exist. If it is lost, let the node rejoin.
 
-An unmounted disk looks like an empty directory. Mount the disk and restart the node. If the disks of *all* nodes are
-unmounted, the nodes bootstrap a new, empty cluster. To prevent this, put *data* two levels below the mount point.
-*lockd* creates only the last path component, so it then fails to start instead.
+If the disks of *all* nodes are unmounted, the nodes bootstrap a new, empty cluster. To prevent this, put *data* two
+levels below the mount point, because *lockd* creates only the last path component.
 
 ## Rolled-back or cloned directory
 
-A directory that is rolled back, for example by restoring a virtual machine snapshot, loses votes and entries that the
-node has acknowledged. Running peers remember those acknowledgements and reject the node. The node creates the file
-_old-copy_ and exits with status 70. Neither *lockd* nor *lockd recover* opens the directory again.
+A directory that is rolled back, for example to a virtual machine's snapshot, loses votes and entries that the node has
+acknowledged. Running peers reject the node, which creates the file _old-copy_ and exits with status 70. Start it with
+its current data, or let it rejoin.
 
-If the node's current data still exists, for example on another volume, start the node with that data. Otherwise let the
-node rejoin.
+A clone of a running member also exits with status 70. To add the cloned machine, reset its node and give it a new ID.
 
-The cluster also rejects a clone of a running member. The process that responds at the member's recorded address remains
-the member, and the clone exits with status 70. To add the cloned machine, reset its node and give it a new ID.
+Do not rely on rollback detection. It fails if the peers have restarted since, if a machine is rolled back together with
+its memory, or if the node has been the leader ever since the copy was made.
 
-Do not rely on rollback detection. It fails in these cases:
-
-- The peers have restarted since the node's last acknowledgements.
-- A running machine is rolled back together with its memory.
-- The node was the leader when the copy was made, and has been the leader ever since.
-
-Use an old copy only as the input to *lockd recover*, when the directories of all nodes are lost. Changes made after the
-copy are lost. Remove the file _old-copy_, if there is one, and then follow *FORCED RECOVERY*:
+Use an old copy only as the input to *lockd recover*, when the directories of all nodes are lost. Remove the file
+_old-copy_, and then follow *FORCED RECOVERY*:
 
 ```
 systemctl stop lockd
@@ -512,45 +417,34 @@ rm -f /var/lib/lockd/old-copy
 
 # CHECKING A DATA DIRECTORY
 
-*lockd check* _DIR_ reports the contents of a stopped node's data directory and all problems in it. The command changes
-neither files nor timestamps. It accepts corrupt directories, _damaged-1_ subdirectories, copies and read-only
-directories. With *--config* instead of
-_DIR_, it checks the directory of the configured node:
+*lockd check* reports the contents of a stopped node's data directory, or of a copy, and all problems in it. It changes
+nothing, and accepts corrupt and read-only directories:
 
 ```
 systemctl stop lockd
 lockd check --config /etc/lockd/lockd.conf
 ```
 
-If there are access rules, the report names the administrators (_admins_). It tells corruption from the harmless
-effects of a crash, such as part of an unacknowledged transaction.
-
-The report ends with the result of a trial start and the recommended action. *--json* prints the report as JSON, in
-which _verdict_ is _starts_, _starts-blank_ (starts uninitialised), _set-aside_ (starts a repair) or _refused_.
-
-The trial start needs as much memory as a normal start, and a few hundred KiB in *TMPDIR* or _/tmp_. SIGKILL leaves a
-directory _lockd-check-_\* there, which you can delete.
+The report names the administrators (_admins_), and ends with the result of a trial start and the recommended action.
+With *--json*, _verdict_ is _starts_, _starts-blank_ (starts uninitialised), _set-aside_ (starts a repair) or _refused_.
+The trial needs as much memory as a normal start, and a few hundred KiB in *TMPDIR* or _/tmp_.
 
 # SECURITY
 
-A node listens outside loopback only with mutual TLS (_SECURITY.md_), or if *tls* is set explicitly. Without required
-TLS, any process that reaches the ports can acquire locks, read all names and values, and impersonate a node. A cluster
-that is bootstrapped with TLS serves only its administrator until access rules say more (_ACCESS.md_).
+Without required TLS, any process that reaches the ports can acquire locks, read all names and values, and impersonate a
+node. See *tls* and *first-admin* in *lockd.conf*(5) for the defaults that prevent this.
 
-On the default node of _lockd.service_, which has neither TLS nor rules, every local account can lock and read. Only root
-and the node's own account can revoke locks, take backups, and change rules or members, and only on the Unix socket.
-The rule _anybody all_ lifts that.
+On the default node of _lockd.service_, which has neither TLS nor rules, every local account can lock and read. Only
+root and the node's own account can revoke locks, take backups, and change rules or members, and only on the Unix
+socket. The rule _anybody all_ lifts that.
 
-_lockd.service_ runs as an unprivileged user and cannot read a key that belongs to root. It therefore takes its default
-TLS files from _/etc/credstore_ (see *CREDENTIALS_DIRECTORY*). Only the key needs to be there. The node cannot watch
-that directory, so run *systemctl reload lockd* after you change a file in it. A credential from another source, such
-as *LoadCredentialEncrypted=*, changes only with a restart.
+_lockd.service_ cannot read a key that belongs to root, so it takes its default TLS files from _/etc/credstore_ (see
+*CREDENTIALS_DIRECTORY*). Run *systemctl reload lockd* after you change a file there. A credential from another source,
+such as *LoadCredentialEncrypted=*, changes only with a restart.
 
-The node warns daily of expiring certificates and outdated revocation lists (CRLs); _SECURITY.md_ has the periods. It
-does not warn of an unused CA that lasts under a week or expires within ten minutes.
-
-A node sends its peers at most 1,000 KiB of CRLs, and keeps at most 256 CRLs and 16 MiB. It prefers the latest ones, and
-logs a warning if it leaves one out. Its own *tls-crl* always applies in full.
+Nodes and gateways warn daily of outdated CRLs and expiring certificates. The warnings begin in the last sixth of a
+certificate's lifetime, and at most 28 days before its expiry. For a lifetime under a week, they begin in the last
+twentieth, and an unused CA causes none.
 
 # EXIT STATUS
 
@@ -558,11 +452,11 @@ logs a warning if it leaves one out. Its own *tls-crl* always applies in full.
 	The node shut down on request, or the command succeeded.
 
 *1*
-	The node could not start. The message gives the reason.
+	The node could not start.
 
 *64*
-	A flag or the configuration is invalid; the message names the key, its value and the allowed values. *recover*,
-	*reset* and *restore* also exit with 64 after a dry run, and *recover* if *--node* names the wrong member.
+	A flag or the configuration is invalid, a command lacks *--yes*, or the *--node* of *recover* names the wrong
+	member.
 
 *65*
 	*check*: the directory is corrupt, or a node would reject it for another reason.++
@@ -579,7 +473,7 @@ logs a warning if it leaves one out. Its own *tls-crl* always applies in full.
 
 *70*
 	The node could not continue safely because of a failed write, corrupt data or lack of memory. The last log line
-	gives the reason. A full disk does not cause an exit.
+	gives the reason.
 
 *73*
 	*restore*: the data directory is not empty.
@@ -593,10 +487,9 @@ A failed assertion terminates the process with SIGABRT.
 
 # LOGGING
 
-The node logs to standard error. Each line has the time in UTC, the level, a short message and _key=value_ pairs. If
-standard error is connected to the systemd journal, a priority replaces the time and the level. A healthy node in a
-steady state logs nothing. Line separators and bidirectional controls in a user's text appear as escapes, such as
-\\u2028.
+The node logs to standard error. Each line has the time in UTC, the level, a short message and _key=value_ pairs. A
+healthy node in a steady state logs nothing. Line separators and bidirectional controls in a user's text appear as
+escapes, such as \\u2028.
 
 With *log-format = json*, each line is an object with _time_, _level_, _message_ and one string for each pair:
 
@@ -605,9 +498,8 @@ With *log-format = json*, each line is an object with _time_, _level_, _message_
 {"time":"2025-03-01T09:30:00.125Z","level":"info","message":"peer reached","peer":"2","address":"db2:7601"}
 ```
 
-At the levels *info* and *debug*, the leader writes an audit record for each change of members, groups or rules
-and each admin operation (*recall*, *revoke*, *wake*, *session end*). The record contains the authenticated
-principal, the client's address or PID, the operation and the revision:
+At the levels *info* and *debug*, the leader writes an audit record for each change of members, groups or rules and each
+admin operation (*recall*, *revoke*, *wake*, *session end*):
 
 ```
 event=audit who="user:ann" from=pid:4711 did=break lock="deploy" token=265983 revision=7208960
@@ -617,41 +509,33 @@ event=audit who=anybody from=10.0.0.7:50112 did=change-members members=4:voter,1
 *lockctl revoke* is logged as _seize_, and with *--now* as _break_. *lockctl session end* is logged as _evict_, and with
 *--now* as _end_. A recall with a target is logged as _switchover_, with up to 256 bytes of the target's value in *to*.
 
-The leader writes the record before it replies. If it loses leadership before the result is known, the record ends with
-*outcome=unknown*.
+If the leader loses leadership before the result is known, the record ends with *outcome=unknown*.
 
 A node logs _backup_ and _transfer-leader_ for each Raft group when it authorizes the request, whatever the result. It
 logs _read-rules_ when a connection first reads the rules or permissions of another principal. A refused certificate
-appears as *closed a client connection*, with the address and the reason, at a limited rate.
+appears as *closed a client connection*. Repeated refusals for one reason are logged once a minute for each host.
 
-At the same levels, each node logs the requests that the access rules deny. In 10 s it writes at most 3 such lines for
-one connection, and 20 in all, plus a reserve as in *SHARED LIMITS*. _unreported_ counts the denials that were omitted
-since the previous line:
+At the same levels, each node logs the requests that the access rules deny: in 10 s, at most 3 for one connection and 20
+in all. _unreported_ counts the denials that were omitted since the previous line:
 
 ```
 event=denied who="user:bob" from=10.0.0.7:50112 verb=acquire lock="payroll/june" unreported=0
 ```
 
-A client or node that is refused repeatedly for the same reason is logged once a minute for each host.
-
-A log that is not read does not stop the node. If a write to standard error takes more than 50 ms, the node continues
-and queues up to 1 MiB of further lines. When the queue is full, or a write fails, it drops lines and counts them in
-*lockd_log_lines_dropped_total*. As soon as it can write again, it logs their number, whatever the log level is:
+A blocked log stops neither the node nor an admin operation. The node queues up to 1 MiB of lines, of which a quarter is
+reserved for errors and audit records. It drops further lines, and reports their number when it can write again:
 
 ```
 log lines were dropped, because standard error was blocked or failed: lines=1520 audit_records=0
 ```
 
-A quarter of the queue is reserved for errors and audit records. An operation does not wait for a blocked log, because
-operators need *lockctl* most during such failures. Its audit record is then written after the reply, and is lost if
-the node exits first or the reserve is used up. Before it exits, the node waits up to 5 s for the queue to be written,
-but only 1 s if nothing is read.
+Before it exits, the node waits up to 5 s for the queue to be written. Audit records that are still queued are then
+lost.
 
 ## Long iterations
 
 A node sends no heartbeats and answers no requests during an iteration of its event loop. It logs an iteration that
-takes more than 25 ms of CPU time or 250 ms in all. Within a second of such a line, it logs only iterations with more
-CPU time. _cpu_ms_ can be a few milliseconds too high.
+takes more than 25 ms of CPU time or 250 ms in all.
 
 ```
 long event loop iteration: cpu_ms=61 wall_ms=64 work=apply unreported=0
@@ -662,13 +546,12 @@ entries), _replication_, _snapshot_ or _other_. _waiting_ means that the process
 to cause an election, *lockctl health* reports the node as overloaded for a minute.
 
 A node or gateway whose timer fires at least 250 ms late logs *this process was paused or starved*, with the delay in
-_paused_ms_. The pause can have begun up to a second before the timer was due. Look for a CPU limit, swapping or a
-suspended machine.
+_paused_ms_. Look for a CPU limit, swapping or a suspended machine.
 
 ## Grants
 
-At every log level, the leader of a Raft group logs each grant under the prefix of a rule with *--log*, and its
-end. These audit records have no rate limit. Wrapped here, they look like this:
+At every log level, the leader of a Raft group logs each grant under the prefix of a rule with *--log*, and its end.
+These audit records have no rate limit:
 
 ```
 event=grant lock="deploy" token=266240 session=7.1.196608 who="user:deploy" owner="ci"
@@ -677,10 +560,9 @@ event=grant-end lock="deploy" token=266240 cause=revoked released=yes session=7.
 ```
 
 _cause_, _released_
-	_released_, _expired_, _handover_, or a cause of *history* in *lockctl*(1); and whether the holder gave the
-	lock up itself. A downgrade or handover ends one grant and begins another. A slot move does neither, but can
-	change the _session_ of a lease by name. A cached lock is one grant however often it is used, and can end with a
-	higher token.
+	_released_, _expired_, _handover_, or a cause of *history* in *lockctl*(1); and whether the holder gave the lock up
+	itself. A downgrade or handover ends one grant and begins another. A slot move can change the _session_ of a lease
+	by name. A cached lock is one grant however often it is used, and can end with a higher token.
 
 _session_, _who_, _owner_, _host_, _pid_, _label_
 	The holder, as in *Expired holders*. A gateway adds the workload to _host_.
@@ -692,7 +574,7 @@ _number_, _repeated_
 	Each group numbers its records consecutively. A new leader writes those that its predecessor may not have written,
 	with _repeated=yes_.
 
-Requests never wait for these lines. Each node keeps the latest 16,384 records of a group in memory. A leader that lacks
+Each node keeps the latest 16,384 records of a group in memory. Requests never wait for these lines. A leader that lacks
 a record that may be unwritten reports the numbers:
 
 ```
@@ -706,7 +588,7 @@ numbers are used again. Grants that a recovery discards have no _grant-end_.
 ## Expired holders
 
 At the levels *info* and *debug*, the leader of a Raft group logs one line when a session or lease expires while it
-holds locks in that group. Search the logs of all nodes for the lock's name. A line, wrapped here, looks like this:
+holds locks in that group. Search the logs of all nodes for the lock's name:
 
 ```
 event=expired lock="nightly" token=265983 locks=1 kind=session session=7.1.196608 owner="ann" host="app1" pid=4711
@@ -718,18 +600,15 @@ _lock_, _token_, _locks_, _lock2_ to _lock5_
 	The first lock with its fencing token, the number of locks, and up to four more names if they fit into the line.
 
 _kind_, _session_, _who_, _owner_, _host_, _pid_, _label_
-	The holder, which is a _session_ or a _lease_. _who_ is its authenticated principal. Empty fields are omitted.
-	Values are never logged.
+	The holder, which is a _session_ or a _lease_. _who_ is its authenticated principal. Values are never logged.
 
 _ttl_ms_, _renewed_ms_ago_
-	The TTL, and the age of the last accepted renewal or of the request that began the session or lease. The age is
-	_unknown_ if this leader has accepted none, as after an election, a restart or a slot move. _observed_ms_ is then
-	the time for which it has waited for one. Look for a loss of quorum in the preceding lines.
+	The TTL, and the age of the last accepted renewal. The age is _unknown_ if this leader has accepted none, as after
+	an election or a slot move. _observed_ms_ is then the time for which it has waited for one.
 
 _connection_, _from_, _idle_ms_, _closed_ms_ago_
 	The connection of that renewal: _open_, _closed_ or _unknown_, its address, and the times since its last request and
-	since it closed. The node remembers the details of the last 1,024 closed connections. For a client of
-	*lockd-web* or *lockd-redis*, this is the gateway's connection, which says nothing about the holder's process.
+	since it closed. For a client of a gateway, this is the gateway's connection.
 
 _node_paused_ms_
 	This node itself did not run for that long since the renewal.
@@ -744,17 +623,13 @@ _grant=unclaimed_, _claim_period_ms_
 _handover=enabled_, _handover=expired_
 	The locks may stay reserved for a successor; or no successor has taken them within _linger_ms_.
 
-_TROUBLESHOOTING.md_ interprets these fields. An open connection with a small _idle_ms_ means that the client still
-sends requests, but has not renewed this session.
-
 A request that reaches its max-hold is recalled, and is logged as _event=max-hold_ with its locks, its holder and
-_max_hold_ms_. *lockd-web*(1) logs the HTTP sessions that it ends. A holder that gives up and releases its locks before
-they expire is not logged. A leader change can repeat a line, with the same _revision_, and a crash can lose one.
+_max_hold_ms_. A leader change can repeat a line, with the same _revision_, and a crash can lose one.
 
-Each class of holders has its own limit of lines per minute and node. It is 100 for _session_, _lease_ and
-_lease-or-key_ (a lease with a value, which a new leader cannot tell from a Redis key). It is 10 for _redis-key_ (which
-includes other at-most-once leases), _unclaimed_ and _max-hold_. Each limit has a reserve as in *SHARED LIMITS*. After
-that minute, the node reports what it has omitted, and the principal with the most expiries:
+A node logs at most 100 lines a minute for each of the classes _session_, _lease_ and _lease-or-key_ (a lease with a
+value, after a leader change), and 10 for each of _redis-key_ (any at-most-once lease), _unclaimed_ and _max-hold_.
+These limits, and that on denials, have a reserve as in *SHARED LIMITS*. After that minute, the node reports what it has
+omitted:
 
 ```
 event=expiries-omitted class=redis-key unreported=4210 largest="user:app" largest_count=4208
@@ -768,34 +643,27 @@ If *listen-metrics* is set in *lockd.conf*(5), the node serves these HTTP endpoi
 	Returns the metrics listed below, in Prometheus text format 0.0.4.
 
 *GET /healthz*
-	Returns 200 and _ok_ if this node is healthy, regardless of the other nodes. Returns 503 and the reason if the
-	node has been unresponsive for 10 s, has a full or stalled disk, or is being repaired. Use this endpoint for
-	alerts, not to trigger restarts: a restart does not free disk space, and it delays a repair. The systemd
-	watchdog restarts an unresponsive node (see *WATCHDOG_USEC*).
+	Returns 200 and _ok_ if this node is healthy. Returns 503 and the reason if it has been unresponsive for 10 s, has a
+	full or stalled disk, or is being repaired. Use it for alerts, not to trigger restarts, which free no disk space and
+	delay a repair.
 
 *GET /readyz*
-	Returns 200 and _ok_ if the node knows the leader and counts towards the quorum of every group in which it votes
-	(see *FAILURE TOLERANCE*). A broken link between two followers leaves both ready. Returns 503 and the reason
-	otherwise, and if the node is unhealthy, is a learner, is not a member or is superseded. It also returns 503 if
-	the node's TLS certificate or a CA in its chain has expired, is not valid yet, or is revoked.
-
-	Missing data and a failed snapshot do not affect this endpoint or _/healthz_, because the node still serves.
-
-	A new cluster has no leader until all nodes run, so starting a node or publishing its name must not depend on
-	this endpoint or on _/memberz_.
+	Returns 200 if the node is a healthy voter, knows the leader, has a valid certificate chain, and counts towards the
+	quorum of every group in which it votes (see *FAILURE TOLERANCE*). Returns 503 and the reason otherwise. Missing
+	data, a failed snapshot and a broken link between two followers affect neither this endpoint nor _/healthz_, because
+	the node still serves.
 
 *GET /memberz*
-	On a voter, returns the same as _/readyz_. A spare or another learner returns 200 and _ok_ if it is in contact
-	with the leader of every group, has caught up in each, and meets the other conditions of _/readyz_. Use this
-	endpoint for rolling updates and evictions. A 200 does not mean that the node votes, so allow only one node to
-	be down at a time.
+	Like _/readyz_, but a spare or another learner also returns 200 if it has caught up with the leader of every group.
+	Use it for rolling updates and evictions, and allow only one node to be down at a time.
 
-Other paths return 404. Methods other than GET and HEAD return 405. The node keeps at most 64 HTTP connections and
-closes the oldest to accept a new one. It also closes connections that are idle for 5 s. HTTP requests do not block lock
-requests. Values can be up to 100 ms old.
+A new cluster has no leader until all nodes run, so starting a node or publishing its name must not depend on _/readyz_
+or _/memberz_.
 
-Counters reset when the process starts, unless noted otherwise. You can sum the request, reply and session counters
-across nodes. Do not sum the gauges for sessions, locks and waiters: every node reports the same replicated state.
+The node keeps at most 64 HTTP connections, and closes those that are idle for 5 s. Values can be up to 100 ms old.
+
+You can sum the request, reply and session counters across nodes. Do not sum the gauges for sessions, locks and waiters:
+every node reports the same replicated state.
 
 With several Raft groups, the log, leader, session and lock metrics are reported per group. Series without a _group_
 label describe group 1. A standby replica (see *lockctl cluster copies*) reports only the group's term and leader.
@@ -810,11 +678,10 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 	1 while _/readyz_ returns 200.
 
 *lockd_learner* (gauge)
-	1 if this node is a member that does not vote. A learner is never ready.
+	1 if this node is a member that does not vote.
 
 *lockd_failure_tolerance* (gauge)
-	Leader only: how many more voters of the group can fail, or -1 if the group cannot commit. The minimum over all
-	series is the figure that *lockctl health* prints.
+	Leader only: how many more voters of the group can fail, or -1 if the group cannot commit.
 
 *lockd_voter_excluded* (gauge)
 	Leader only, by _peer_ and _cause_: 1 for each voter that does not count towards the quorum of a group that this
@@ -834,11 +701,11 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 
 *lockd_raft_failovers_total* (counter)
 	Unplanned leader changes: elections that this node has won without a leadership transfer, and transfers that its
-	stalled disk has caused. Sum it across nodes. An orderly restart does not count.
+	stalled disk has caused. Sum it across nodes.
 
 *lockd_voters_replaced_total* (counter)
-	Replacements of a voter by a spare that this node has seen. Each member counts them, so take the maximum across
-	nodes. A node that catches up from a snapshot can miss one. A swap back is not counted.
+	Replacements of a voter by a spare that this node has seen. Take the maximum across nodes. A swap back is not
+	counted.
 
 *lockd_raft_commit_index* (gauge)
 	Highest log index known to be committed.
@@ -887,10 +754,9 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 	Open client connections.
 
 *lockd_principal_connections* (gauge)
-	By _principal_: admitted client connections. The first 256 principals that connect keep their own series until the
-	node restarts, and later ones share _others_. Anonymous clients are _anybody_. Unless *metrics-principals* is set
-	in *lockd.conf*(5), any other label is a number that is valid for this process only. The node logs it once, as
-	_event=metric-label principal=2 who="user:app"_.
+	By _principal_: admitted client connections. The first 256 principals have their own series, and later ones share
+	_others_. Anonymous clients are _anybody_. Without *metrics-principals*, any other label is a number that the node
+	logs once, as _event=metric-label principal=2 who="user:app"_.
 
 *lockd_principal_requests_total* (counter)
 	By _principal_: client requests received.
@@ -902,8 +768,7 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 	By _verb_: client requests received. A redirected request is counted on each node that receives it.
 
 *lockd_replies_total* (counter)
-	By _status_, as listed in *lockd*(3): replies to clients, summed over all verbs. The statuses _BUSY_,
-	_DISK_FULL_ and _NOT_READY_ mean that this node rejected the request.
+	By _status_, as listed in *lockd*(3): replies to clients.
 
 *lockd_acquire_seconds* (histogram)
 	Leader only: latency of an uncontended acquire, from arrival to grant.
@@ -921,11 +786,10 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 	Elapsed time of an iteration of the event loop.
 
 *lockd_commands_total* (counter)
-	Commands that this node, as leader, added to the log: the clients' writes and its own, such as expiries. One log
-	entry can contain many commands.
+	Commands that this node, as leader, added to the log: the clients' writes and its own, such as expiries.
 
 *lockd_sessions_kept_alive_total* (counter)
-	Lease renewals by this node as leader. One keep-alive request can renew many sessions.
+	Lease renewals by this node as leader.
 
 *lockd_sessions_expired_total* (counter)
 	Sessions that this node, as leader, expired because they were not renewed.
@@ -935,10 +799,10 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 	keys and unclaimed grants do not count.
 
 *lockd_received_bytes_total* (counter)
-	Bytes received. The _with_ label distinguishes clients from peers.
+	By _with_: bytes received from clients or peers.
 
 *lockd_sent_bytes_total* (counter)
-	Bytes sent. The _with_ label distinguishes clients from peers.
+	By _with_: bytes sent to clients or peers.
 
 *lockd_snapshots_sent_total* (counter)
 	Snapshots sent to lagging nodes.
@@ -953,7 +817,7 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 	TLS handshakes with clients that failed because one side did not trust the other's CA.
 
 *lockd_log_lines_dropped_total* (counter)
-	Log lines that were dropped because standard error was blocked or failed. See LOGGING.
+	Log lines that were dropped because standard error was blocked or failed.
 
 *lockd_audit_records_dropped_total* (counter)
 	Audit records among those lines.
@@ -965,23 +829,18 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 	1 while the node rejects changed TLS settings or files and uses the previous ones.
 
 *lockd_tls_expiry_timestamp_seconds* (gauge)
-	Expiry time in seconds since the Unix epoch, by _file_. For _tls-cert_, it is the earliest expiry in the node's
-	chain, including the CA. For _tls-ca_, it is that of any trusted CA that may be in use, and for _tls-crl_ the
-	earliest time at which a CRL is due for an update. Absent without TLS.
-
-	The series _client-cert_ covers the client whose certificate is most urgent, among those that are connected to
-	this node with TLS. Its label _user_ is empty; *lockctl health* and the log name a client that needs a warning.
-	With *metrics-principals*, the 8 most urgent principals each have a series with their name. A CA in *tls-ca*
-	counts only under _tls-ca_.
+	By _file_, as Unix time: the earliest expiry in the node's chain (_tls-cert_), among the trusted CAs that may be in
+	use (_tls-ca_), or of a CRL (_tls-crl_). _client-cert_ is the most urgent certificate of a connected client. With
+	*metrics-principals*, the 8 most urgent principals each have such a series, with their name in _user_.
 
 *lockd_tls_warning_timestamp_seconds* (gauge)
-	The time from which each of these certificates needs a warning. Clients that have reached it are listed first.
+	The time from which each of these certificates needs a warning.
 
 *lockd_tls_missing_revocations* (gauge)
-	Revocations that the node enforces although its *tls-crl* file lacks them. See SECURITY.
+	Revocations that the node enforces although its *tls-crl* file lacks them.
 
 *lockd_store_write_seconds* (histogram)
-	Duration of a log transaction, including fsync. The count is the number of transactions committed.
+	Duration of a log transaction, including fsync.
 
 *lockd_store_entries_total* (counter)
 	Log entries written durably.
@@ -990,7 +849,7 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 	Log transactions that failed because the disk was full.
 
 *lockd_store_waiting_seconds* (gauge)
-	Age of the pending log write, or 0 if there is none. Above *stall-ms*, a leader transfers leadership.
+	Age of the pending log write, or 0 if there is none.
 
 *lockd_checkpoint_seconds* (histogram)
 	Duration of a checkpoint transaction.
@@ -1008,10 +867,10 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 	Free space on the file system of the data directory.
 
 *lockd_disk_reserve_bytes* (gauge)
-	Space reserved for a full disk. The value is 0 while the reserve is in use, or if *reserve-mib* is 0.
+	Space reserved for a full disk, or 0 while it is in use.
 
 *lockd_disk_full* (gauge)
-	1 while the disk has no room for the log, a checkpoint or a snapshot. See *DISK FAILURES*.
+	1 while the disk has no room for the log, a checkpoint or a snapshot.
 
 *lockd_data_missing* (gauge)
 	1 while the node runs on files that were deleted, replaced or hidden.
@@ -1051,41 +910,33 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 *LOCKD_BACKUP_FAILURE_FILE*
 	While this file exists, the node reports a failed backup. Use a file system in memory, because the node checks
 	it every second. _lockd.service_ sets _/run/lockd-backup.failed_, which _lockd-backup.service_ maintains.
-	Your own backup job can create and delete it too.
 
-*STATE_DIRECTORY*
-	The data directory, if *data* is not set. See *systemd.exec*(5).
-
-*XDG_STATE_HOME*, *HOME*
-	Select the data directory if neither *data* nor *STATE_DIRECTORY* is set. See *lockd.conf*(5).
-
-*RUNTIME_DIRECTORY*
-	The directory of the Unix socket, if *listen-local* is not set. See *systemd.exec*(5).
+*STATE_DIRECTORY*, *XDG_STATE_HOME*, *HOME*, *RUNTIME_DIRECTORY*
+	The defaults of *data* and *listen-local*; see *lockd.conf*(5).
 
 *CREDENTIALS_DIRECTORY*
-	The directory of the default TLS files: _lockd.ca.crt_, _lockd.node.crt_, _lockd.node.key_ and _lockd.ca.crl_.
-	See *systemd.exec*(5). Files with these names in *RUNTIME_DIRECTORY* take precedence. _lockd.service_ copies
-	them there from _/etc/credstore_ on each reload.
+	The directory of the default TLS files: _lockd.ca.crt_, _lockd.node.crt_, _lockd.node.key_ and _lockd.ca.crl_. Files
+	with these names in *RUNTIME_DIRECTORY* take precedence. _lockd.service_ copies them there from _/etc/credstore_ on
+	each reload.
 
 *TMPDIR*
 	The directory for the temporary files of *lockd check*.
 
 *NOTIFY_SOCKET*, *WATCHDOG_USEC*
-	The socket and the timeout of the systemd watchdog; see *sd_notify*(3). The node notifies the watchdog four
-	times per timeout. It stops doing so while a disk write has been pending for longer than the timeout, and
-	systemd then terminates it. Neither a full disk nor a write that finishes within 1.5 times the timeout triggers
-	the watchdog.
+	The socket and the timeout of the systemd watchdog; see *sd_notify*(3). systemd terminates a node that hangs, or
+	whose disk write takes much longer than the timeout. Neither a full disk nor a write that finishes within 1.5 times
+	the timeout triggers the watchdog.
 
 # FILES
 
 _/usr/local/etc/lockd/lockd.conf_, or _/etc/lockd/lockd.conf_ if *lockd* is installed in _/usr_
-	The configuration file of _lockd.service_. Without *--config*, *lockd* reads no file.
+	The configuration file of _lockd.service_.
 
 _/var/lib/lockd_
 	The data directory of _lockd.service_. systemd makes it a symbolic link to _/var/lib/private/lockd_.
 
 _/run/lockd/socket_
-	The Unix socket of _lockd.service_. Local clients select it with *LOCKD_ENDPOINTS=/run/lockd/socket*.
+	The Unix socket of _lockd.service_.
 
 # EXAMPLES
 

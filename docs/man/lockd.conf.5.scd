@@ -7,23 +7,19 @@ lockd.conf - configuration of a lockd node
 # DESCRIPTION
 
 The file consists of UTF-8 lines of the form _KEY_ = _VALUE_. It has no sections, and values are not quoted. A _#_ or
-_;_ at the start of a line or after a space begins a comment. Durations are in milliseconds.
+_;_ at the start of a line or after a space begins a comment.
 
-Only *peer*, *node-principal* and *first-rule* may be repeated. An unknown key or an out-of-range value is an error,
-reported with its line number. Every key is also a flag of *lockd*(8) and an environment variable; see *ENVIRONMENT*.
+Only *peer*, *node-principal* and *first-rule* may be repeated. An unknown key is an error. Every key is also a flag of
+*lockd*(8) and an environment variable; see *ENVIRONMENT*.
 
 SIGHUP reloads *log-level*, *share-revocations* and the TLS keys. All other keys require a restart.
 
-After bootstrap, the replicated log overrides *drift-ppm*, *promise-ms*, *groups* and *peer*. In these cases, the node
-runs with the log's value, and warns in its own log and in *lockctl health*, whose exit status does not change:
-
-- *drift-ppm* or *promise-ms* is set to another value, or *groups* to a higher one. SIGHUP checks these keys again.
-- The node's own *peer* line has another client address.
-- A *peer* line has another peer address, and the recorded one does not work.
+After bootstrap, the replicated log overrides *drift-ppm*, *promise-ms*, *groups* and *peer*. If the file disagrees, the
+node warns in its own log and in *lockctl health*.
 
 A node warns that it *cannot restart* if it has reloaded an invalid configuration, invalid TLS files, another *node*, or
-a *check-quorum-ms* that is too short for the cluster's *promise-ms*. *lockctl health --can-stop* refuses that node until
-it has reloaded valid files. A reload does not test a new listening address or data directory.
+a *check-quorum-ms* that is too short for the cluster's *promise-ms*. *lockctl health --can-stop* refuses that node
+until it has reloaded valid files. A reload does not test a new listening address or data directory.
 
 # NODE AND CLUSTER
 
@@ -35,81 +31,69 @@ it has reloaded valid files. A reload does not test a new listening address or d
 	_N_ + 1, so the host _lockd-0_ is node 1.
 
 *data* (default $STATE_DIRECTORY, or ~/.local/state/lockd)
-	The directory for the Raft log and the state, on a local disk. It is created if necessary. The path is not
-	expanded, so quotes, backslashes, a leading _~_ and variables such as _$HOME_ are rejected. Under
-	_lockd.service_, the default is _/var/lib/lockd_; see also OFFLINE COMMANDS in *lockd*(8).
+	The directory for the Raft log and the state, on a local disk. It is created if necessary. Quotes, backslashes, a
+	leading _~_ and variables are rejected, because the path is not expanded.
 
-	Elsewhere, the default is _lockd_ in *XDG_STATE_HOME* or _~/.local/state_, so each further node of the same user
-	needs its own *data*. If _./lockd-data_ exists, the node uses that instead, and makes the default a symbolic link
-	to it, so that it finds its data from any working directory. It refuses to choose if the default is a directory
-	that a node has used.
+	Under _lockd.service_, the default is _/var/lib/lockd_. Elsewhere, it is _lockd_ in *XDG_STATE_HOME* or
+	_~/.local/state_, so each further node of the same user needs its own *data*. An existing _./lockd-data_ takes
+	precedence, and the default becomes a symbolic link to it.
 
 *listen-client* (default: the address in this node's *peer* line, or 127.0.0.1:7600)
-	The _HOST:PORT_ for client connections. Port 0 selects a free port. Enclose an IPv6 address in brackets. If a
-	host name has several addresses, the node uses the first local one and logs it.
+	The _HOST:PORT_ for client connections. Port 0 selects a free port. Enclose an IPv6 address in brackets. If a host
+	name has several addresses, the node uses the first local one.
 
-	Here, in *listen-peer* and in *listen-metrics*, _0.0.0.0_ and _\*_ mean all IPv4 addresses. _[::]_ means all
-	IPv6 addresses, and also all IPv4 addresses unless the sysctl *net.ipv6.bindv6only* is set. If the kernel has
-	no IPv6, _[::]_ means _0.0.0.0_.
+	Here, in *listen-peer* and in *listen-metrics*, _0.0.0.0_ and _\*_ mean all IPv4 addresses. _[::]_ adds all IPv6
+	addresses, or means only those if the sysctl *net.ipv6.bindv6only* is set.
 
-	The node closes a connection when the client's host has been unreachable for 30 s. The client's sessions remain
-	valid until their TTL expires.
+	The node closes a connection when the client's host has been unreachable for 30 s. The client's sessions last until
+	they expire.
 
 *listen-peer* (default: the address in this node's *peer* line, or 127.0.0.1:7601)
-	The _HOST:PORT_ for connections from other nodes. Outside loopback, this address and *listen-client* need TLS
-	files or an explicit *tls*.
+	The _HOST:PORT_ for connections from other nodes.
 
 *listen-local* (default $RUNTIME_DIRECTORY/socket unless TLS is required, or off)
-	The path of an additional Unix socket for local clients (at most 107 bytes), or *off*. Clients use the path as
-	an endpoint: *LOCKD_ENDPOINTS=/run/lockd/socket*. Every local user can connect, and the node obtains the user's
-	identity from the kernel. A user without an entry in _/etc/passwd_ is identified by UID.
+	The path of an additional Unix socket for local clients (at most 107 bytes), or *off*. Clients use the path as an
+	endpoint. Every local user can connect, and is identified by its name in _/etc/passwd_, or else by its UID.
 
 	The socket needs no certificate, so with *tls = require*, it is off unless this key is set. A node of
 	_lockd.service_ that has run with the default socket must set the key before it can require TLS.
 
 *listen-metrics* (default: off)
-	The _HOST:PORT_ for the HTTP endpoints */metrics*, */healthz*, */readyz* and */memberz*, or *off*. See
-	*lockd*(8). Port 0 selects a free port. The endpoints have no authentication. They expose counts and load, but
-	no lock names, values or tokens. Use *127.0.0.1:7602*, or an address that only your monitoring system can reach.
+	The _HOST:PORT_ for the metrics and health checks of *lockd*(8), such as *127.0.0.1:7602*, or *off*. Port 0 selects
+	a free port. The endpoints have no authentication, and expose counts and load, but no lock names, values or tokens.
 
 *metrics-principals* (default no)
 	Whether the *lockd_principal* metrics and the _client-cert_ series name their principals. Any client of
-	*listen-metrics* can then read these names. With *no*, the former have numbers, which the node's log explains.
+	*listen-metrics* can then read these names.
 
 *max-connections* (16 to 131072, default 8192)
 	The number of client connections that the node admits; see SHARED LIMITS in *lockd*(8). Every native client
 	connects to every node, so give all nodes the same value. The limit on open files should be 1.75 times as high.
-	If it does not allow a value other than the default, the node logs a warning at startup.
 
 *peer* (default: none, for a single-node cluster)
-	_ID PEER_ADDRESS CLIENT_ADDRESS_. Repeat the key for each node, including this one, up to 9 times. Other nodes
-	connect to the peer address, and the client address is advertised to clients.
+	_ID PEER_ADDRESS CLIENT_ADDRESS_. Repeat the key for each node, including this one, up to 9 times. A joining node
+	needs to list only itself and some members.
 
-	Other hosts cannot connect to a wildcard such as 0.0.0.0, so a new node of a multi-node cluster refuses it here,
-	and any other node logs a warning. To listen on all interfaces, set *listen-peer* and *listen-client*.
+	Other nodes and clients connect to these addresses, so they cannot be wildcards such as 0.0.0.0. To listen on all
+	interfaces, set *listen-peer* and *listen-client*.
 
-	If the node listens on a host name from its own entry, it waits at startup until that name resolves to a local
-	address. It logs the reason for the wait, and exits with status 1 after 60 s.
-
-	A node looks up a peer's name for each connection. If the lookup fails or takes more than 50 ms, the node uses
-	the addresses of the last successful one.
-
-	The list is used to bootstrap or join a cluster. A joining node needs to list only itself and some members.
+	At startup, the node waits up to 60 s for its own host name to resolve to a local address. It looks up a peer's name
+	for each connection, and uses the last good addresses if the lookup fails or takes more than 50 ms.
 
 *groups* (1 to 64, default 1)
-	The number of Raft groups at bootstrap; set it on all initial nodes. _SHARDING.md_ explains their effects, and
-	how to add groups later.
+	The number of Raft groups at bootstrap; set it on all initial nodes. See _SHARDING.md_.
 
 # TLS
 
-lockd uses mutual TLS: both ends of a connection present a certificate. *lockctl cert* creates the files; see
-*lockctl-setup*(1). _SECURITY.md_ in _share/doc/lockd_ explains how to enable TLS without downtime.
+lockd uses mutual TLS: both ends of a connection present a certificate. *lockctl cert* creates the files. A relative
+path in this file is looked up in the working directory, and then in the directory of this file.
 
-A relative path in this file is looked up in the working directory, and then in the directory of this file.
+The files are reloaded about two seconds after they change. The node then closes the connections whose certificates it
+no longer trusts. If a file is invalid, the node logs an error and keeps its mode, certificate and key. It still applies
+a valid CRL, and a valid CA file that covers that certificate.
 
-SIGHUP reloads these keys. The files are also reloaded without a signal, about two seconds after they change. The node
-then closes the connections whose certificates it no longer trusts. If a file is invalid, the node logs an error and
-keeps its mode, certificate and key. It still applies a valid CRL, and a valid CA file that covers that certificate.
+PEM files are UTF-8 text, and may have a byte order mark, CRLF line ends and comments. A block that is damaged, indented
+or does not begin on a new line makes its file invalid.
 
 *tls* (default require with TLS files; otherwise off, for loopback addresses only)
 	The TLS mode. Change it one step at a time, and finish each step on all nodes before the next. In every mode but
@@ -144,8 +128,7 @@ keeps its mode, certificate and key. It still applies a valid CRL, and a valid C
 *tls-crl* (default $CREDENTIALS_DIRECTORY/lockd.ca.crl or none)
 	A PEM file with certificate revocation lists (CRLs), each signed by a CA in *tls-ca* or *tls-cert*. Every
 	certificate in a peer's chain is checked. An expired CRL is still enforced. If a CA has no CRL, none of its
-	certificates is considered revoked. The node also enforces the CRLs of *share-revocations*. As in the other PEM
-	files, a block that is damaged, indented or not in UTF-8 is an error.
+	certificates is considered revoked.
 
 *node-principal* (default none)
 	A principal that the certificates of nodes may have, such as _spiffe://corp/lockd_, or a prefix followed by
@@ -157,13 +140,12 @@ keeps its mode, certificate and key. It still applies a valid CRL, and a valid C
 	certificate for a host in the member list or the *peer* lines. Set the key if new nodes have other principals, or
 	if other services on the nodes' hosts have certificates of the same CA.
 
-	The key needs *tls = require*, and the node's own certificate must match. Otherwise the node does not start,
-	*lockd --check-config* fails, and a reload keeps the previous list and CAs.
+	The key needs *tls = require*, and the node's own certificate must match.
 
 *first-admin* (default user:admin if a cluster is bootstrapped with TLS)
 	The administrator of a new cluster. A cluster that is bootstrapped with *tls = require*, this key or *first-rule*
-	begins with the rule _PRINCIPAL all --recursive_, and denies everybody else until rules say more. A restore or
-	recovery keeps the rules of its data. Set the key on every node.
+	begins with the rule _PRINCIPAL all --recursive_, and denies everybody else until rules say more. Set the key on
+	every node.
 
 	If the key is set on a running cluster without rules, all other clients wait until that principal sets a rule, and
 	holders lose their leases.
@@ -174,16 +156,15 @@ keeps its mode, certificate and key. It still applies a valid CRL, and a valid C
 	bootstrap. _anybody all_ opens the cluster to every client that can connect.
 
 *share-revocations* (default yes)
-	With *yes*, the nodes exchange, store and enforce each other's CRLs; see _SECURITY.md_. With *no*, the node
-	enforces only *tls-crl*, deletes the stored CRLs, and neither sends nor accepts any. Use *no* if your CA suspends
-	certificates (certificateHold), or removes expired ones from its CRL.
+	With *yes*, the nodes exchange, store and enforce each other's CRLs. With *no*, the node enforces only *tls-crl*,
+	deletes the stored CRLs, and neither sends nor accepts any. Use *no* if your CA suspends certificates
+	(certificateHold), or removes expired ones from its CRL.
 
-	*lockctl cert reinstate* undoes a mistake with a new certificate. To make the revoked certificate itself valid
-	again:
+	To make a revoked certificate valid again, install a CRL without it on every node, and reload every node with *no*.
+	When all have done so, including stopped ones, return to *yes*.
 
-	. Install a CRL without it on every node.
-	. Set *share-revocations = no* on every node, including stopped ones, and reload or start them.
-	. When all nodes have done so, remove the setting and reload them again.
+	A node sends its peers at most 1,000 KiB of CRLs, and keeps the latest 256, up to 16 MiB. It warns if it leaves one
+	out. Its own *tls-crl* always applies in full.
 
 # TIME
 
@@ -224,8 +205,8 @@ check-quorum-ms ≤ election-ms-min < election-ms-max
 	The minimum election timeout.
 
 *election-ms-max* (3 to 240000, default 800)
-	The maximum election timeout. Each node chooses a random timeout between the minimum and the maximum. A
-	node that has voted waits longer if its disk is slow or earlier elections have failed.
+	The maximum election timeout. Each node chooses a random timeout between the minimum and the maximum. A node waits
+	longer if its disk is slow.
 
 *stall-ms* (0 to 240000, default 0)
 	A leader transfers leadership if one disk write takes longer than this, and a majority can write faster. 0
@@ -283,10 +264,8 @@ example, *LOCKD_CONF_LOG_LEVEL=debug* sets *log-level*. Variables override the f
 value or an unknown variable with this prefix is an error. The variables that Kubernetes injects for Services are
 ignored.
 
-Comments and whitespace are not removed from the value of a variable or a flag, and an environment file can leave them
-there. A path is therefore refused if it includes a comment or a newline, or begins or ends with whitespace, such as the
-carriage return of a CRLF file. This also applies to *STATE_DIRECTORY*. Such a name is accepted for a directory that
-already contains a node's data, for an existing TLS file, and for the existing parent directories of any path.
+Comments and whitespace are not removed from a variable or a flag. A new path is therefore refused if it includes a
+comment or a newline, or begins or ends with whitespace, such as the carriage return of a CRLF file.
 
 *LOCKD_CONF_PEER* contains all entries, separated by commas or newlines, and replaces the file's entire peer list:
 
@@ -297,12 +276,10 @@ LOCKD_CONF_PEER='1 a:7601 a:7600, 2 b:7601 b:7600, 3 c:7601 c:7600'
 *LOCKD_CONF_NODE_PRINCIPAL* is such a list too, so it cannot hold a principal that contains a comma.
 *LOCKD_CONF_FIRST_RULE* has one rule on each line.
 
-The environment of a running node cannot change, so set keys in the file if you want to reload them with SIGHUP.
-
 # EXAMPLE
 
-*lockctl setup hosts* writes the files of a secured cluster. For three nodes that are open to a trusted network, use this
-file on every node and pass a different *--node* to each:
+*lockctl setup hosts* writes the files of a secured cluster. For three nodes that are open to a trusted network, use
+this file on every node and pass a different *--node* to each:
 
 ```
 tls = off
@@ -310,16 +287,6 @@ data = /var/lib/lockd
 peer = 1 10.0.0.1:7601 10.0.0.1:7600
 peer = 2 10.0.0.2:7601 10.0.0.2:7600
 peer = 3 10.0.0.3:7601 10.0.0.3:7600
-```
-
-To add a fourth node, start it with this file and run *lockctl cluster add 4*:
-
-```
-tls = off
-node = 4
-peer = 4 10.0.0.4:7601 10.0.0.4:7600
-peer = 1 10.0.0.1:7601 10.0.0.1:7600
-peer = 2 10.0.0.2:7601 10.0.0.2:7600
 ```
 
 # SEE ALSO
