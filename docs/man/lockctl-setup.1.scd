@@ -7,7 +7,7 @@ lockctl-setup - set up a lockd cluster and manage its certificates
 # SYNOPSIS
 
 *lockctl* *setup*|*cert* _SUBCOMMAND_ [_ARGUMENT_...] [_OPTION_...]++
-*lockctl* *dev* [*--listen* _HOST:PORT_] [-- _COMMAND_...]
+*lockctl* *dev* [_OPTION_...] [-- _COMMAND_...]
 
 # DESCRIPTION
 
@@ -17,13 +17,12 @@ These subcommands need no running cluster. *lockctl*(1) lists the exit statuses.
 
 ## Setting up a cluster
 
-_SETUP.md_ shows these subcommands in order, and describes the files.
+_SETUP.md_ shows these subcommands in order.
 
 *setup hosts* [_HOST_...]
 	Writes the configuration and certificates of a node, *lockd-web*(1) and *lockd-redis*(1) to _hosts/HOST_ in the
 	CA directory. _HOST_ is the name or IP address that clients and peers connect to. The first run creates the CA
-	if necessary, and the client directory _users/admin_. A warning names a host or a CA that the gateways' clients
-	would reject.
+	if necessary, and the client directory _users/admin_.
 
 	Node IDs are recorded in _setup-hosts.conf_. A host gets the ID of its certificate from *cert nodes*, or else
 	the next unused one. _ID=HOST_ chooses the ID, which must be unused or belong to a revoked node.
@@ -35,16 +34,15 @@ _SETUP.md_ shows these subcommands in order, and describes the files.
 	and future hosts. However, a first run with one host, such as *setup hosts n1 --also 10.0.0.1*, adds the address
 	only to that host.
 
-	These features for *--with* and *--without* apply to all present and future hosts:
+	These features for *--with* and *--without* apply to all present and future hosts. The first three take effect
+	when the programs restart.
 
-	- _metrics_: the node and the gateways serve metrics on the ports 7602, 7681 and 7380 after their next restart.
-	  _prometheus.yml_ in the CA directory is the scrape configuration.
-	- _tunnels_: after its next restart, *lockd-web* accepts tunnels.
-	- _no-anonymous_, the default: *lockd-web* requires credentials from local clients too. A change takes effect
-	  with its next restart.
-	- _root-access_: root on each host gets the identity _host:HOST_ and daily backups. Access rules apply to it as
-	  to any principal. If the CA directory has no node certificates yet, this is the default, and the new cluster
-	  begins with the rule _host:\* see,lock,admin_.
+	- _metrics_: the node and the gateways serve metrics on the ports 7602, 7681 and 7380. _prometheus.yml_ in the
+	  CA directory is the scrape configuration.
+	- _tunnels_: *lockd-web* accepts tunnels.
+	- _no-anonymous_, the default: *lockd-web* requires credentials from local clients too.
+	- _root-access_: root on each host gets the identity _host:HOST_ and daily backups. If the CA directory has no
+	  node certificates yet, this is the default, and the new cluster begins with the rule _host:\* see,lock,admin_.
 
 	The gateways get these files from the CA directory; see WORKLOADS in *lockd-web*(1). Repeat the command after
 	you change one.
@@ -54,14 +52,14 @@ _SETUP.md_ shows these subcommands in order, and describes the files.
 	- _company.crt_ verifies client certificates. Restart *lockd-web* after you add or remove it.
 
 	No edited file is overwritten. If it needs a change, its new version gets the suffix _.new_, and causes a
-	warning until it is deleted. If it is a certificate, key, CRL or user file, the exit status is also 70. Line
-	ends do not count as an edit, and revoked bearer tokens are removed from an edited user file.
-	The *cert* subcommands also update the hosts' directories.
+	warning until it is deleted. For a certificate, key, CRL or user file, the exit status is also 70. Revoked
+	bearer tokens are removed even from an edited user file. The *cert* subcommands also update the hosts'
+	directories.
 
 *setup user* _USER_
 	Gives the user a certificate and a bearer token, unless they exist, and adds the user to the files of every
-	gateway. Writes the client directory _users/USER_, and prints the settings for each kind of client, without the
-	token. The user gets no permission; see *rule set*.
+	gateway. Writes the client directory _users/USER_, and prints the settings for each kind of client. The user
+	gets no permission; see *rule set* in *lockctl-cluster*(1).
 
 	The gateways hold the key of each user that has a token. The user _admin_, and a revoked user that had no token,
 	therefore get none without *--with* _token_. *--without* _token_ takes a user off the gateways.
@@ -82,25 +80,22 @@ _SETUP.md_ shows these subcommands in order, and describes the files.
 	the data of an earlier node, or a different key whose certificate is not revoked. Without *--force*, the same
 	holds if the files lack a change that the host has, or skip a step of *cert replace-ca*.
 
-	The status is 70 if a service does not start, if an edit withholds a certificate, key, CRL or user file, or if
-	a service's own check rejects its files. The rejected files are not installed, but those of the other services
-	are.
+	The status is 70 if a service does not start, if an edit withholds a certificate, key, CRL or user file, or if a
+	service's own check rejects its files. Only that service's files are then left out.
 
 *setup merge* _DIRECTORY_...
 	Adds the revocations, holders, renewals, choices and edited settings of other copies of the CA directory, or of
 	exports. A revocation in one copy also covers what the other has issued for the same key. The CA directory is
 	created if necessary.
 
-	If the copies disagree on an option, the later change wins. For example, copy A enables _metrics_ on Monday, and
-	copy B disables them on Tuesday. B wins even if A repeats its command on Wednesday, because that changes nothing
-	in A.
+	If the copies disagree on an option, the later change wins. Repeating a command does not count as a change.
 
-	A copy is not merged, and the exit status is 64, if it has another CA, another valid key for the same holder,
-	or another version of _workloads_, _company.crt_ or an issuer's keys.
+	A copy is not merged, and the exit status is 64, if it has another CA, another valid key for the same holder, or
+	another version of _workloads_, _company.crt_ or an issuer's keys.
 
 *setup export* _DIRECTORY_
-	Collects the certificates, keys, bearer tokens and settings of this host in the new _DIRECTORY_, for *setup
-	merge*. It needs root.
+	Collects the certificates, keys, bearer tokens and settings of this host in the new _DIRECTORY_, for
+	*setup merge*. It needs root.
 
 ## TLS certificates
 
@@ -118,19 +113,17 @@ _SETUP.md_ shows these subcommands in order, and describes the files.
 *cert renew* [_HOLDER_...]
 	Renews certificates without changing their keys. _HOLDER_ is _node:ID_, _gateway:HOST_, _host:HOST_,
 	_user:NAME_, or "authority" for the certificate authority (CA). Without _HOLDER_, all certificates in the last
-	third of their validity period are renewed, except the CA's. Nothing is printed if none is due, so this form is
-	suitable for *cron*(8). No certificate is valid for longer than the CA, and a warning says when that shortens
-	one. After you renew the CA, such a certificate is due when less than a third of its *--days* is left.
+	third of their validity period are renewed, except the CA's. This form prints nothing if none is due, which
+	suits *cron*(8). No certificate is valid for longer than the CA. After you renew the CA, a certificate that was
+	shortened is due when less than a third of its *--days* is left.
 
 *cert revoke* _HOLDER_...
 	Revokes every certificate issued to _HOLDER_, updates the revocation list, _ca.crl_, and moves the holder's
-	subdirectory to _revoked_. Revoking a node also revokes _host:HOST_ of its host, and names the users whose keys
-	remain there. Exits with status 1 if the holder has no certificate left to revoke.
+	subdirectory to _revoked_. Revoking a node also revokes _host:HOST_ of its host.
 
 *cert reinstate* _HOLDER_...
 	Undoes a revocation with a new certificate for the same key, and restores a user's bearer token. The earlier
-	certificates stay revoked. If the CA has been replaced since, the holder gets a new key. Exits with status 1 if
-	the holder is not revoked.
+	certificates stay revoked. If the CA has been replaced since, the holder gets a new key.
 
 *cert replace-ca* _STEP_
 	Replaces the CA without using its key. Install the files on all hosts and clients after each _STEP_. A step can
@@ -151,14 +144,12 @@ _SETUP.md_ shows these subcommands in order, and describes the files.
 
 *dev* [*--listen* _HOST:PORT_] [-- _COMMAND_...]
 	Starts a temporary cluster of one node, with *lockd-web*(1) and *lockd-redis*(1), on 127.0.0.1. These programs
-	must be installed with *lockctl*. Every local user can take locks and administer the cluster. The data is
-	stored below *TMPDIR* or _/tmp_, and is removed at the end. Warnings and errors of the three programs appear on
-	standard error.
+	must be installed with *lockctl*. Every local user can take locks and administer the cluster. The data is stored
+	below *TMPDIR* or _/tmp_, and is removed at the end, even after SIGKILL.
 
-	Without _COMMAND_, *lockctl* uses the default ports 7600, 7680 and 7379. When the cluster is ready, it prints
-	the variables below as shell commands. Clients that are configured for another cluster need them, and *lockctl*
-	warns of that. It exits with status 0 after SIGINT, SIGTERM or SIGHUP, and with status 70 if a port is in use or
-	one of the programs ends.
+	Without _COMMAND_, *lockctl* uses the default ports 7600, 7680 and 7379. It prints the variables below as shell
+	commands, and runs until it is interrupted. The exit status is 70 if a port is in use or one of the programs
+	ends.
 
 	With _COMMAND_, *lockctl* uses free ports, so any number of clusters can run at once. It runs the command when
 	the cluster is ready, passes signals on to it, and exits with its status. Processes that the command leaves
@@ -172,27 +163,26 @@ _SETUP.md_ shows these subcommands in order, and describes the files.
 	LOCKD_TLS_CA=off
 	```
 
-	These override _lockctl.conf_. *LOCKD_BEARER_TOKEN*, *LOCKD_BEARER_TOKEN_FILE*, the other TLS variables,
-	the node's configuration variables and the variables of an enclosing *lockctl lock* are removed.
+	These override _lockctl.conf_, and the variables of other clusters and of an enclosing *lockctl lock* are
+	removed.
 
 	*--listen* sets the address of *lockd-web*, and the host of *lockd-redis*. _HOST_ is an IP address, a name of
 	this host, or _\*_ for all addresses. Port 0 selects a free port. The node stays on 127.0.0.1, because it
-	authenticates no client. The variables have a loopback address in place of a wildcard. A URL for *lockd-web* must
-	contain its IP address, a loopback address, _localhost_ or the name _HOST_.
+	authenticates no client. A URL for *lockd-web* must contain its IP address, a loopback address, _localhost_ or
+	the name _HOST_.
 
-	Unless _HOST_ is _127.0.0.1_, _[::1]_ or _localhost_, *lockctl* warns and creates the gateway user _dev_, with a
-	new bearer token for each run. The token is in the additional variable *LOCKD_BEARER_TOKEN*, and is the password
-	in *LOCKD_REDIS_URL*. Both gateways then require it, except for _/readyz_ and Sentinel queries. They use no TLS,
-	so clients also get *LOCKD_ALLOW_PLAINTEXT=1*. Listen only on a trusted network, such as that of a container.
+	Unless _HOST_ is _127.0.0.1_, _[::1]_ or _localhost_, *lockctl* creates the gateway user _dev_, with a new
+	bearer token for each run. The token is in the additional variable *LOCKD_BEARER_TOKEN*, and is the password in
+	*LOCKD_REDIS_URL*. Both gateways then require it, except for _/readyz_ and Sentinel queries. They use no TLS, so
+	clients also get *LOCKD_ALLOW_PLAINTEXT=1*. Listen only on a trusted network, such as that of a container.
 
 	Each run issues greater fencing tokens than the runs before it, unless the system clock was set back. A test's
 	database can therefore outlast the cluster.
 
-	The processes end and the data is removed even if *lockctl* or its process group is killed with SIGKILL.
-
 # OPTIONS
 
-## Options for cert and setup
+*--force*
+	For *setup install*: accept the files of an older copy of the CA directory.
 
 *--dir* _DIR_
 	The CA directory. The default is _lockd-certs_.
@@ -202,8 +192,8 @@ _SETUP.md_ shows these subcommands in order, and describes the files.
 	3650 for the CA. In the first *setup hosts*, it also applies to _admin_.
 
 *--also* _HOST,HOST_
-	For *cert nodes*, *cert gateway* and *setup hosts*: additional host names and addresses that clients use, such as
-	_127.0.0.1_ or the name of a load balancer. A certificate keeps these names in later commands.
+	For *cert nodes*, *cert gateway* and *setup hosts*: additional host names and addresses that clients use, such
+	as _127.0.0.1_ or the name of a load balancer. A certificate keeps these names in later commands.
 
 *--drop* _HOST,HOST_
 	For the same subcommands: names to remove from the certificates.
@@ -216,21 +206,21 @@ _SETUP.md_ shows these subcommands in order, and describes the files.
 
 # CERTIFICATES
 
-_SECURITY.md_ shows how to create a CA and enable TLS. Keep all _.key_ files secret, above all _lockd-certs/ca.key_,
-which can impersonate any node or user. Only *cert replace-ca* overwrites keys. The file _history_ records each change.
+Keep all _.key_ files secret, above all _lockd-certs/ca.key_, which can impersonate any node or user. Only
+*cert replace-ca* overwrites keys. The file _history_ records each change.
 
 To use an existing CA, put its certificate and key in a directory as _ca.crt_ and _ca.key_, and pass that directory to
 *--dir*. If it is an intermediate CA, add the CAs above it to _ca.crt_. Each issued certificate file then contains the
-chain. *lockctl* cannot renew an intermediate CA; ask its issuer to do so.
+chain. Only its issuer can renew an intermediate CA.
 
 With the files that *lockctl cert* generates, a node trusts only the issuing CA. To accept certificates from other CAs
 under the same root, set the nodes' *tls-ca* to the root certificate.
 
 If a trusted CA also serves other services, see *node-principal* in *lockd.conf*(5).
 
-Alternatively, issue the certificates with another tool, such as *openssl*(1). A node certificate needs the
-extended key usages _serverAuth_ and _clientAuth_. It must list every host name and address that *peer* lines or clients
-use for the node:
+Alternatively, issue the certificates with another tool, such as *openssl*(1). A node certificate needs the extended key
+usages _serverAuth_ and _clientAuth_. It must list every host name and address that *peer* lines or clients use for the
+node:
 
 ```
 openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -keyout node.key -out node.csr \

@@ -10,23 +10,22 @@ lockctl-singleton - run a systemd service on one host at a time
 
 # DESCRIPTION
 
-*lockctl*(1) describes the common options, the exit statuses, the environment and the configuration files.
+A singleton is a systemd service that runs only on the host that holds its lock. *lockctl*(1) describes the connection
+options and the exit statuses.
 
 # SUBCOMMANDS
 
 *singleton* _SERVICE_
-	Prints a systemd drop-in that makes a service run on one host at a time; see *SINGLETONS*. The options *--ttl*,
-	*--once-per*, *--timeout*, *--endpoints* and the TLS options are copied into the drop-in. The exit status is 70 if
-	the service cannot be a singleton. The command reads the service's settings from the running systemd, so it does
-	not work during an image build.
+	Prints the drop-in that makes the service a singleton. The connection options, *--ttl* and *--once-per* are
+	copied into it; see *lockctl-lock*(1). The exit status is 70 if the service cannot be a singleton. The command
+	reads the service's settings from the running systemd, so it does not work during an image build.
 
 # SINGLETONS
 
-To run a systemd service on one host at a time, install the drop-in from *singleton* on every host, as
-_recipes/singleton.md_ shows. The service _worker_, for example, then starts only on the host that holds the lock
-_services/worker_. The drop-in does not change the service's command, type, user or sandbox, so it stays valid after a
-package upgrade or *systemctl edit*. It is tested with systemd 252. The service receives the variables *LOCKD_LOCK*,
-*LOCKD_TOKEN*, *LOCKD_TOKENS* and *LOCKD_SESSION*.
+Install the drop-in on every host, as _recipes/singleton.md_ shows. The service _worker_, for example, then starts only
+on the host that holds the lock _services/worker_. The drop-in does not change the service's command, type, user or
+sandbox, so it stays valid after a package upgrade or *systemctl edit*. It is tested with systemd 252. The service
+receives the variables *LOCKD_LOCK*, *LOCKD_TOKEN*, *LOCKD_TOKENS* and *LOCKD_SESSION*.
 
 Each host publishes its name, as *hostname*(1) prints it, as the lock's value for *recall --to*. After you rename a
 host, restart its service.
@@ -34,13 +33,13 @@ host, restart its service.
 ## Starting and stopping
 
 Starting the service creates the companion unit _lockd-singleton-worker.service_, which acquires the lock. If the lock
-is not granted within one second, systemd skips the start without an error, so booting and package upgrades continue.
-On such a standby host, the service is inactive until the companion acquires the lock and starts it. *systemctl status
+is not granted within one second, systemd skips the start without an error, so booting and package upgrades continue. On
+such a standby host, the service is inactive until the companion acquires the lock and starts it. *systemctl status
 lockd-singleton-worker* shows the current holder, or the fencing token and the remaining lease.
 
 The companion releases the lock when the service has stopped and its *ExecStopPost=* has ended. It first kills any
-processes that remain in the service's control group, whatever *KillMode=* says. If the service had to be killed and
-no process remains, the companion waits at most 25s for each answer from systemd before it releases the lock.
+processes that remain in the service's control group, whatever *KillMode=* says. After a kill, it waits at most 25s for
+each answer from systemd.
 
 [[ *Event*
 :< *Effect on this host*
@@ -56,32 +55,28 @@ no process remains, the companion waits at most 25s for each answer from systemd
 |  The companion is frozen or killed
 :  A watchdog in a separate unit kills the service's processes before the lease ends.
 
-A standby host leaves the queue for the same reasons for which systemd stops a running service: *systemctl stop*, a stop
-that *Requires=*, *Requisite=*, *BindsTo=*, *PartOf=*, *StopPropagatedFrom=* or *Conflicts=* passes on, *systemctl
-isolate*, and shutdown. The unit _lockd-standby-worker.service_ receives these stops in place of the inactive service.
-In three cases, the host leaves only when it gets the lock, and does not start the service:
-
-- A unit in *BindsTo=* or *StopPropagatedFrom=* has ended by itself and is still inactive.
-- A conflicting unit, such as a mount, has become active without systemd starting it.
-- The service has *StopWhenUnneeded=yes*, and no active unit needs it.
+A standby host leaves the queue whenever systemd would stop the running service, including through a dependency such as
+*PartOf=* or *Conflicts=*. The unit _lockd-standby-worker.service_ receives these stops. If the cause involves no job,
+as when a unit in *BindsTo=* ends by itself or with *StopWhenUnneeded=yes*, the host leaves only when it gets the lock,
+and does not start the service.
 
 ## Cleanup
 
 Put cleanup, such as the removal of a floating address, in *ExecStopPost=*. systemd runs it however the service ends,
 but skips *ExecStop=* if the service is killed. The companion and the watchdog let *ExecStopPost=* finish. They kill it
-only if they cannot tell it from the service's other processes in time, because systemd does not answer or these
-processes fork faster than they can be killed.
+only if they cannot tell it from the service's other processes in time, as when systemd does not answer.
 
-*ExecStopPost=* is not protected by the lock. It can outlast a lease that was lost, and systemd also runs it on a standby
-host after a skipped start. It should therefore change only its own host, and succeed if there is nothing to undo.
+*ExecStopPost=* is not protected by the lock. It can outlast a lease that was lost, and systemd also runs it on a
+standby host after a skipped start. It should therefore change only its own host, and succeed if there is nothing to
+undo.
 
 To turn a singleton back into an ordinary service, stop it, remove the drop-in, run *systemctl daemon-reload*, and start
 it again.
 
 ## Timers and sockets
 
-A service that a timer starts requires *--once-per*, so that only one host runs it. Give it
-a duration slightly shorter than the timer's interval:
+A service that a timer starts requires *--once-per*, so that only one host runs it. Give it a duration slightly shorter
+than the timer's interval:
 
 ```
 lockctl singleton report --once-per 20h
@@ -91,35 +86,26 @@ A socket unit listens on every host. A connection to a standby host waits until 
 
 ## Connection settings
 
-The companion runs as root, outside the service's sandbox, so its TLS key need not be readable by the service. On a
-Unix socket, its principal is _user:root_. It takes its settings from the options in the drop-in, then from
-*LOCKD_ENDPOINTS* and the TLS variables in the service's environment, then from _/etc/lockd/lockctl.conf_. Changed
-settings take effect when the service is restarted. It uses the service's *LOCKD_BEARER_TOKEN_FILE* only with URLs from
-the drop-in or from _lockctl.conf_, because the service could otherwise make root send any file to any server.
+The companion runs as root, outside the service's sandbox, so its TLS key need not be readable by the service. On a Unix
+socket, its principal is _user:root_. It takes its settings from the options in the drop-in, then from *LOCKD_ENDPOINTS*
+and the TLS variables in the service's environment, then from _/etc/lockd/lockctl.conf_. Changed settings take effect
+when the service is restarted. It uses the service's *LOCKD_BEARER_TOKEN_FILE* only with URLs from the drop-in or from
+_lockctl.conf_, because the service could otherwise make root send any file to any server.
 
 ## Limits
 
 - On a standby host, *systemctl is-active* and *systemctl reload* fail.
 - When systemd skips a start, it still starts the units that depend on the service.
 - A stop with *systemctl --job-mode=ignore-dependencies* does not take a standby host out of the queue.
-- Processes outside the service's control group are not killed. Examples are a container that the service starts
-  through a daemon, and a session of *pam_systemd*(8), for which *PAMName=* is refused.
+- Processes outside the service's control group are not killed. Examples are a container that the service starts through
+  a daemon, and a session of *pam_systemd*(8), for which *PAMName=* is refused.
 - A service with *RemainAfterExit=yes* keeps the lock after its processes have exited.
 - The drop-in relies on *ExecCondition=* and *ExecStartPre=*. If another drop-in resets *ExecCondition=*, the service
   fails to start. If it resets both settings, the service runs without the lock.
 
-*singleton* refuses a service that has any of these settings:
-
-- both *Type=oneshot* and *RemainAfterExit=yes*
-- *RootDirectory=* or *RootImage=*, unless it also has *RootDirectoryStartOnly=yes*
-- *RefuseManualStart=yes* or *RefuseManualStop=yes*
-- 199 in *SuccessExitStatus=*, because the drop-in uses this status to skip a start
-- *TemporaryFileSystem=*, *BindPaths=*, *BindReadOnlyPaths=* or *MountImages=* that hides _/run/lockd-singleton_,
-  _/run/systemd_, _/proc_, _/sys/fs/cgroup_, or lockd's helper programs or their libraries, or that makes
-  _/run/lockd-singleton_ read-only. The error lists the bind mounts that make these paths available again.
-- a direct or indirect ordering before _sysinit.target_, _basic.target_, _network.target_ or _lockd.service_, because
-  the lock is acquired after these units have started
-- an empty *ExecCondition=* in a drop-in whose name sorts after _lockd.conf_
+*singleton* refuses a service whose settings would defeat the drop-in, and the error names the setting. Examples are
+*Type=oneshot* with *RemainAfterExit=yes*, *RootDirectory=* without *RootDirectoryStartOnly=yes*, a mount that hides
+_/run/lockd-singleton_, and an ordering before _network.target_.
 
 # SEE ALSO
 

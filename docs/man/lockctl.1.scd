@@ -6,7 +6,6 @@ lockctl - run commands under distributed locks and administer a lockd cluster
 
 # SYNOPSIS
 
-*lockctl* *lock* _NAME_... [_OPTION_...] [-- _COMMAND_...]++
 *lockctl* _SUBCOMMAND_ [_ARGUMENT_...] [_OPTION_...]++
 *lockctl* *help* [_SUBCOMMAND_]++
 *lockctl* *--version*
@@ -25,29 +24,22 @@ renewed within its time to live (TTL), the session expires and its locks are rel
 *fencing token*, an increasing number that lets the protected resource reject a former holder.
 
 Options may appear anywhere before *--*. The words after *--* are the command to run, and are passed on unchanged. If a
-lock name begins with a dash, put *--* before all names, and a second *--* before the command. For example, for a lock
-named "-x":
-
-```
-lockctl lock -- -x -- make
-lockctl show -- -x
-```
+lock name begins with a dash, put another *--* before the names, as in *lockctl lock -- -x -- make*.
 
 If a valid command line is probably a mistake, such as *--once-per 20 h*, *lockctl* suggests a correction on standard
-error. If the mistake would change the effect, it exits with status 64; see *LOCKD_ARGUMENT_WARNINGS*. The suggestion
-hides fencing tokens and credentials.
+error. If the mistake would change the effect, it exits with status 64; see *LOCKD_ARGUMENT_WARNINGS*.
 
 Lock names are 1 to 512 bytes long, values at most 4096 bytes, and labels at most 256 bytes. All must be UTF-8 without
-control characters. In text output, each byte of an invisible or direction-changing character is escaped as _\\xNN_.
-Tables also escape characters that the locale cannot display. JSON output contains the original text, in UTF-8.
+control characters. Text output escapes invisible and direction-changing characters as _\\xNN_, and JSON has the
+original text.
 
-The guides that this page names, such as _ACCESS.md_, are installed in _share/doc/lockd_.
+The guides that these pages name, such as _ACCESS.md_, are installed in _share/doc/lockd_.
 
 # LIST OF SUBCOMMANDS
 
 *lockctl*(1)
-	This page describes the subcommands that inspect locks: *ls*, *show*, *why*, *check*, *top*, *watch*, *history*,
-	*session ls*, *leader* and *observe*. It also describes *complete*.
+	Inspecting locks: *ls*, *show*, *why*, *check*, *top*, *watch*, *history*, *session ls*, *leader* and *observe*.
+	Shell integration: *complete*.
 
 *lockctl-lock*(1)
 	Taking locks and running commands under them: *lock*, *campaign*, *set-value*, *resign*, *lease acquire*,
@@ -83,12 +75,10 @@ The guides that this page names, such as _ACCESS.md_, are installed in _share/do
 ## Locks
 
 *ls* [_PREFIX_]
-	Lists the held locks, sorted by name. With _PREFIX_, only names that begin with it are listed. If a Raft group
-	is unavailable, the list is incomplete; see *--partial*.
+	Lists the held locks whose names begin with _PREFIX_, sorted by name.
 
-	A _HOW_ column appears if any listed lock is not a plain exclusive lock, or if there are more than 4096 locks.
-	It reads "shared by 3" for a shared lock (the first holder is shown), "2 of 5 permits" for a semaphore, and
-	"cached" for a lock that its client caches between uses ("kept" with *--json* or *--output*).
+	The column _HOW_ reads "shared by 3" for a shared lock (the first holder is shown), "2 of 5 permits" for a
+	semaphore, and "cached" for a lock that its client caches between uses ("kept" with *--json* or *--output*).
 
 	A long list is printed as it is read, and *--timeout* applies to each page. If the cluster fails partway
 	through, the exit status is 69 and JSON output is left unterminated.
@@ -97,58 +87,43 @@ The guides that this page names, such as _ACCESS.md_, are installed in _share/do
 	Shows a lock's holders and waiters. Exits with status 1 if the lock is not held.
 
 *why* _NAME_
-	Explains why a lock is not free. The output shows how long the lock has been held, its holders, the first
-	holder's value and the time left on each lease. It also shows any remaining cooldown, and the queue with each
-	waiter's value and waiting time. Exits with status 1 if the lock is free, that is, neither held nor in a
-	cooldown or lock-delay. During the waiting period after a recovery no lock is free: *why* reports the remaining
-	time on standard error and exits with status 0.
+	Explains why a lock is not free. It shows the holders and the time left on their leases, any cooldown, and the
+	queue. Exits with status 1 if the lock is free. No lock is free during a cooldown, a lock-delay or the waiting
+	period after a recovery.
 
-	"connection closed" marks a holder or waiter whose connection to the leader has closed since its last renewal.
-	A running client reconnects and renews at once, so a lasting mark means that the process has ended or is cut
-	off. There is no mark for a lease by name, which needs no connection, for a host that fails without closing its
-	connections, or for a process that ended before the leader was elected.
+	A lasting mark "connection closed" means that a holder or waiter has ended or is cut off from the leader. There
+	is no mark for a lease by name, for a host that fails without closing its connections, or for a process that
+	ended before the leader was elected.
 
-	*why* then follows each holder's process to the locks for which it is waiting, in all Raft groups. It reports a
-	cycle through two or more locks as a "possible deadlock" once it has lasted a second. The deadlock is not
-	certain, because the threads of a process can be independent, and another holder of a semaphore can release its
-	permits. Locks that the access rules hide are not followed.
+	*why* also follows each holder's process to the locks for which it is waiting, and reports a cycle that has
+	lasted a second as a "possible deadlock". It is not certain, because threads can be independent, and another
+	holder of a semaphore can release its permits. The search covers 64 locks and the oldest few thousand waiters,
+	and takes at most 4 seconds.
 
-	A process is identified by its user, host and process ID. Go, Java, Node.js and Python over HTTP use the default
-	label "_PROGRAM_ (pid _PID_ on _HOST_)" instead, so a lease with your own label is not followed. Neither are
-	Redis clients and nested *lockctl* commands. Tables show the process ID of a default label, except with *--json*
-	or *--output*.
-
-	The search covers 64 locks and the oldest few thousand waiters, and takes at most 4 seconds. The output says so
-	if it reached a limit, or if a Raft group did not respond.
+	A process is identified by its user, host and process ID, or over HTTP by the default label "_PROGRAM_ (pid
+	_PID_ on _HOST_)". The search therefore misses leases with your own label, Redis clients and nested *lockctl*
+	commands, as well as locks that the access rules hide.
 
 *check* _NAME_ _TOKEN_
 	Exits with status 0 if the lock is held with this fencing token, and 1 otherwise. The lock can be lost right
-	after the check. See *Fencing* for a safe method.
+	after the check; see "Fencing" in *lockctl-lock*(1) for a safe method.
 
-	For a semaphore, the token of any holder is accepted, but only the first 1000 holders can be checked.
-
-	The client of a cached lock (*LOCKD_CACHE*) issues tokens without telling the cluster. *check* says that it cannot
-	check such a token, and exits with status 1.
+	Only the first 1000 holders of a semaphore can be checked. The tokens of a cached lock (*LOCKD_CACHE*) give
+	status 1, because its client issues them without telling the cluster.
 
 *session ls*
-	Lists the sessions, with the numbers of locks that each holds and waits for.
-
-	A lease by name can be missing while its slot moves to another Raft group; *ls* always shows its lock.
+	Lists the sessions, with the numbers of locks that each holds and waits for. A lease by name can be missing
+	while its slot moves to another Raft group.
 
 ## Events
 
 *top* [_PREFIX_]
 	Shows a live view of the nodes and locks. Locks are sorted by the number of waiters, then by how often the
-	holder changes. If no leader responds, the last known locks stay on the screen with their age. _grants_ counts a
-	lock once per holder.
-
-	The arrow keys select a lock. _Enter_ shows its holders, queue and history, and _Esc_ goes back. Press _s_ to
-	change the sort order, _/_ to search names and holders, and _q_ to quit. Set *NO_COLOR* in the environment to
-	disable colour.
+	holder changes. *top --help* lists the keys, and *NO_COLOR* disables colour.
 
 *watch* [_PREFIX_]
-	Prints a line for each event on a lock whose name begins with _PREFIX_. The watch survives node failures. Each
-	line has one of these forms:
+	Prints a line for each event on a lock whose name begins with _PREFIX_. It survives node failures. The forms
+	are:
 
 	```
 	CURSOR EVENT NAME TOKEN OWNER HOST PID
@@ -156,48 +131,41 @@ The guides that this page names, such as _ACCESS.md_, are installed in _share/do
 	CURSOR gap
 	```
 
-	The events are those of *history*. These lines are meant for programs, and have "broken" for "revoked",
-	"resting" for "cooldown", and "woken" for "cooldown-end". On a terminal, the time, cause and label follow, and
-	*--json* always has them.
+	The events are those of *history*, with "broken" for "revoked", "resting" for "cooldown", and "woken" for
+	"cooldown-end". On a terminal and with *--json*, the time, cause and label follow.
 
 	A "gap" line means that events before this cursor were missed. To continue after a line, pass its cursor to
-	*--resume*. The watch runs until SIGINT, SIGTERM, SIGHUP or SIGQUIT, or until it has printed *--count* lines. If
-	the reader falls more than 1024 events behind, *lockctl* reports the cursor to resume from and exits with status
-	70. A rejected certificate ends *watch* and *top* with status 69.
+	*--resume*. If the reader falls more than 1024 events behind, *lockctl* reports the cursor to resume from and
+	exits with status 70.
 
-	Without *--resume*, the watch starts once it is registered with every Raft group. If that takes 2 seconds or
-	more, *lockctl* first prints a "gap" line, to warn that events since you ran the command may be missing. A line
-	can precede the start. Its cursor has the position 0 for some group, and resuming from it reports a gap.
+	Without *--resume*, the watch starts once it is registered with every Raft group, and first prints a "gap" line
+	if that takes 2 seconds or more. Resuming from a line that precedes the start also reports a gap.
 
 *history* _NAME_
-	Shows a lock's recent events, newest first, up to *--count* lines. The events are "granted", "released", "lost"
-	(the session expired), "revoked" (*revoke --now* or *session end --now*), "recalled", "cooldown" (a cooldown or
-	lock-delay began) and "cooldown-end". With *--json* or *--output*, three events have the names that *watch*
-	prints. Times are in UTC, by this host's clock.
+	Shows a lock's recent events, newest first. The events are "granted", "released", "lost" (the session expired),
+	"revoked" (*revoke --now* or *session end --now*), "recalled", "cooldown" (a cooldown or lock-delay began) and
+	"cooldown-end". With *--json* or *--output*, three events have the names that *watch* prints. Times are in UTC,
+	by this host's clock.
 
 	CAUSE explains a recall or the end of a grant: "recalled", "revoked", "max-hold", "session-closed",
 	"session-ended" (*session end*, or a lease by name after a recovery), "renewal-blocked" (another lock of the
 	session was revoked) or "downgrade". For example, a plain *revoke* appears as "recalled" and then "released" or
-	"lost", both with the cause "revoked". The JSON field "revoked" is true for every revocation, including the
-	maximum hold time of a rule.
+	"lost", both with the cause "revoked".
 
 	The history comes from the Raft leader's memory, which holds the latest 65536 changes of all locks in the group,
-	and the details of 8192 ended sessions and leases.
-	If older events may be missing, *lockctl* says so, and the JSON field "incomplete" is true.
+	and the details of 8192 ended sessions and leases. *lockctl* says so if older events may be missing.
 
-	A node does not know the time of an event from before it restarted or regained contact with the cluster. A slot
-	move also restarts the times of holders and waiters. All subcommands then show a minimum, such as ">2m05s" or
-	"at least 2m05s", and set the JSON field "age_is_minimum", "held_is_minimum" or "waited_is_minimum". A
-	time that begins with "<" is the latest possible one.
+	After a node's restart, its loss of contact or a slot move, earlier times are unknown. All subcommands then show
+	a minimum age, such as ">2m05s", or the latest possible time after "<".
 
 ## Elections
 
 *leader* _NAME_
-	Shows the leader's value, fencing token, owner, host and process ID. Exits with status 1 if there is no leader.
+	Shows an election leader's value, fencing token, owner, host and process ID. Exits with status 1 if there is no
+	leader.
 
 *observe* _NAME_
-	Prints a line whenever the leader or its value changes. The observation survives node failures. Each line has
-	one of these forms:
+	Prints a line whenever the leader or its value changes. It survives node failures. The forms are:
 
 	```
 	REVISION TOKEN VALUE
@@ -207,48 +175,43 @@ The guides that this page names, such as _ACCESS.md_, are installed in _share/do
 
 	_REVISION_ is an increasing number that identifies the change within its Raft group. The first line shows the
 	current leader, unless *--since* is given. A "gap" line means that changes up to this revision were missed; the
-	next line shows the current leader.
-
-	*observe* ends in the same cases as *watch*, and reports a revision in place of a cursor. It also exits with
-	status 77 if you lack or lose permission to see the election.
+	next line shows the current leader. A reader that falls behind causes status 70, as for *watch*.
 
 ## Shell integration
 
 *complete* -- _WORD_...
-	Completes the last _WORD_ for the installed *bash*(1), *zsh*(1) and *fish*(1) scripts. The output is limited to
-	about 500 lines, each with a completion, and optionally a tab and a description. If more than 100 lock names
-	match, they are completed up to the next slash. Status 1 tells the shell to complete a command or file name
-	itself.
+	Completes the last _WORD_ for the installed *bash*(1), *zsh*(1) and *fish*(1) scripts. It prints up to about 500
+	completions, one per line, and optionally a tab and a description. Over 100 lock names are completed up to the
+	next slash. Status 1 tells the shell to complete a command or file name itself.
 
 # OPTIONS
 
-A _DURATION_ is one or more numbers with the units *d*, *h*, *m*, *s* and *ms*, in that order, such as _1.5s_ or _1h30m_.
-Units may be spelled out, as in _15min_. A plain number is seconds.
-*--once-per*, *--cooldown*, *--lock-delay* and *--max-hold* must be shorter than 31 days. *--wait* and *--timeout* can
-be up to _24d20h_. The names of one *lock* command can have 4096 bytes together.
+A _DURATION_ is one or more numbers with the units *d*, *h*, *m*, *s* and *ms*, in that order, such as _1.5s_ or
+_1h30m_. Units may be spelled out, as in _15min_. A plain number is seconds. *--once-per*, *--cooldown*, *--lock-delay*
+and *--max-hold* must be shorter than 31 days. *--wait* and *--timeout* can be up to _24d20h_.
 
 *-h*, *--help*
 	Show the subcommand's description, options and examples. Without a subcommand, list all subcommands.
 
 *-V*, *--version*
-	Print the version of *lockctl*.
+	Print the version.
 
 ## Connection options
 
 *cert*, *setup* and *dev* accept none of these options, and *set-value* only *--timeout*.
-See also *ENVIRONMENT* and *FILES*.
 
 *--endpoints* _LIST_
 	The nodes to connect to, as a comma-separated list of _HOST:PORT_. The default port is 7600. An entry can also
-	be the absolute path of a local node's Unix socket. If a host name has several addresses, all are tried. The list
-	can instead have _https://_ URLs of *lockd-web*(1); see TUNNELS in *lockd_open*(3).
+	be the absolute path of a local node's Unix socket. If a host name has several addresses, all are tried. The
+	list can instead have _https://_ URLs of *lockd-web*(1); see TUNNELS in *lockd_open*(3).
 
 	Without any endpoints or certificate, root and the node's account use _/run/lockd/socket_, if it exists, for
 	*backup*, *cluster*, *recall*, *resign*, *revoke*, *rule*, *session* and *wake*.
 
 *--tls-ca* _FILE_
-	The CA certificate used to verify the nodes or gateways, in PEM format. The value "off" disables TLS, overriding the
-	environment and the configuration files.
+	The CA certificate that verifies the nodes or gateways, in PEM format. The value "off" overrides the environment
+	and the configuration files. It disables TLS for nodes, but an _https://_ URL is then verified with the system's
+	CAs.
 
 *--tls-cert* _FILE_
 	The client certificate.
@@ -258,37 +221,27 @@ See also *ENVIRONMENT* and *FILES*.
 
 *--tls-crl* _FILE_
 	Certificate revocation lists, in PEM format. Nodes whose certificate chain is revoked are refused. The value
-	"off" disables this check, overriding the environment and the configuration files.
+	"off" disables this check.
 
 *--timeout* _DURATION_
 	The maximum wait for the cluster to respond. The default is 60s for changes to membership, leadership or groups,
-	10m for a backup, 1s for *complete*, and 5s otherwise. It does not limit the wait for a lock; use *--wait* for
-	that. Without *--wait*, *lockctl* warns once when such a wait outlasts an explicit *--timeout*.
+	10m for a backup, 1s for *complete*, and 5s otherwise. To limit the wait for a lock, use *--wait*.
 
 ## Output options
 
 *--json*
-	Print JSON. Supported by subcommands that print a table, by *show*, *why*, *health*, *watch*, *observe*,
-	*backup*, *recall --to*, *lease acquire* and *lease renew*, and by *lock* and *campaign* without a command.
-	*watch* and *observe* print one object per line. *rule test* has no JSON output.
+	Print JSON, if the subcommand's *--help* lists this option. *watch* and *observe* print one object per line.
 
-	Tokens and revisions are strings, because a double may change their digits. Fields that end in _\_ms_ are
-	durations in milliseconds. Missing text and unlimited durations are null. A field name has the same meaning in
-	every subcommand, and consumers should ignore unknown fields. The JSON Schema is installed as
-	_share/doc/lockd/lockctl.schema.json_.
+	Tokens and revisions are strings, because a double may change their digits. Ignore unknown fields. The JSON
+	Schema _share/doc/lockd/lockctl.schema.json_ describes every field.
 
 *-o*, *--output* _COLUMNS_
-	Print the given columns in the given order, such as "name,holder,token". The value "all" selects every column.
-	Use the names shown by the subcommand's *--help*, or the JSON field names. Without this option, columns that do
-	not fit the terminal are omitted, and a message lists them. Output to a pipe has no width limit.
-
-	Supported by *ls*, *history*, *session ls*, *rule ls*, *status*, *leader*, *cluster members* and the sharding
-	subcommands.
+	Print these columns of a table, such as "name,holder,token", or "all". Use the names from the subcommand's
+	*--help*, or the JSON field names. Without this option, columns that do not fit the terminal are omitted.
 
 ## Options for ls, show and session ls
 
 With any of these options, a line on standard error gives the consistency level, node, revision and age of the result.
-JSON output always includes this information, in the field "answer".
 
 *--read* _LEVEL_
 	The consistency level. A "linearizable" read, the default, reflects every acknowledged write. A "session" read
@@ -300,14 +253,12 @@ JSON output always includes this information, in the field "answer".
 	so this option is refused for a list that spans several groups.
 
 *--partial*
-	If a Raft group does not respond within *--timeout*, *ls --json* and *session ls --json* normally print no list.
-	With this option, they print the rows of the other groups and add the field "missing_groups". Text output does
-	not need this option: it shows the rows of the other groups, and names the missing group on standard error. In
-	all cases, a missing group makes the exit status 69.
+	With *--json*, print a list even if a Raft group does not respond, and name that group in "missing_groups". Text
+	output always shows the rows of the other groups. In both cases, the exit status is 69.
 
 *--node* _ID_
 	The node to read from. By default, linearizable reads use the leader, and other reads use any node, preferably a
-	follower. *backup* also accepts this option.
+	follower.
 
 ## Options for watch, observe and history
 
@@ -322,35 +273,32 @@ JSON output always includes this information, in the field "answer".
 
 # EXIT STATUS
 
-When *lock*, *campaign* or *dev* runs a command, the exit status is normally the command's. If signal _N_ kills the command,
-*lockctl* terminates by the same signal, which a shell reports as 128+N.
+When *lock*, *campaign* or *dev* runs a command, the exit status is normally the command's. If signal _N_ kills the
+command, *lockctl* terminates by the same signal, which a shell reports as 128+N.
 
 |[ *0*
 :< Success.
 |  *1*
-:  The command worked, but its answer is "no". For example, the lock is not held, the token is not current, access would
-   be denied, or the session or rule does not exist. For *lockctl health*, the cluster is degraded, or
-   the node cannot be stopped. For *lockctl status*, nodes of different clusters respond.
+:  The command worked, but its answer is "no". For example, the lock is not held, the session does not exist, or the
+   cluster is degraded.
 |  *64*
-:  The arguments or a configuration file are invalid, or a membership change is impossible, such as *cluster prefer* for
-   a node that is not a member.
+:  The arguments or a configuration file are invalid, or a membership change is impossible.
 |  *65*
 :  The backup is corrupt.
 |  *69*
 :  The cluster is unreachable or unavailable (no quorum, overload or a full disk), your certificate or token is
-   rejected, the session expired or was ended during the wait, or the cooldown of *--once-per* was not confirmed in time.
+   rejected, the session expired or was ended during the wait, or the cooldown of *--once-per* was not confirmed in
+   time.
 |  *70*
-:  Any other failure, including an invalid session ID or cursor, a TTL below the cluster's minimum, an exceeded
-   limit or quota (which the message names), an unusable *--listen* address, a failed cleanup, and a command
-   that daemonizes under *--forever*.
+:  Any other failure, such as a TTL below the cluster's minimum, an exceeded limit or quota, or a failed cleanup.
 |  *75*
 :  The lock was not acquired (*--try*, *--wait*, *--once-per*); *-E* selects a different status. For *cluster*: the
    change is not possible at present, or slots could not be moved.
 |  *77*
 :  The access rules deny the operation. The message shows your principal.
 |  *79*
-:  The command was stopped, or not started, because the lease was lost, the lock was recalled or revoked, *--max-hold* was reached,
-   or the service was unhealthy. For *lease*: the lease has ended or was revoked.
+:  The command was stopped, or not started, because the lease was lost, the lock was recalled or revoked, *--max-hold*
+   was reached, or the service was unhealthy. For *lease*: the lease has ended or was revoked.
 |  *126*
 :  The command could not be executed.
 |  *127*
@@ -365,16 +313,16 @@ When *lock*, *campaign* or *dev* runs a command, the exit status is normally the
 	that a nested *lockctl* uses the same cluster.
 
 *LOCKD_TLS_CA*, *LOCKD_TLS_CERT*, *LOCKD_TLS_KEY*, *LOCKD_TLS_CRL*
-	The defaults for the corresponding TLS options. Every program that uses the client library reads
-	them. If the options are given, *lockctl* sets these variables for the command.
+	The defaults for the corresponding TLS options. If the options are given, *lockctl* sets these variables for the
+	command.
 
 *LOCKD_BEARER_TOKEN_COMMAND*, *LOCKD_BEARER_TOKEN_FILE*, *LOCKD_BEARER_TOKEN*
 	The token for URLs, from the first variable that is set. The command runs in _/bin/sh_, without input or a
-	terminal, and prints a token. If its first run fails or takes over a minute, it is repeated for as long as
-	*lockctl* would wait for the cluster, and then the exit status is 69. *lockctl* also repeats it in the
-	background after a third of the token's remaining lifetime, and at least every minute. Such a run is killed
-	after that interval or 10 s, whichever is longer. A failed run is repeated sooner, and the previous token stays
-	in use. Only *lockctl* runs the command.
+	terminal, and prints a token. Only *lockctl* runs it. If its first run fails or takes over a minute, it is
+	repeated for as long as *lockctl* would wait for the cluster.
+
+	*lockctl* then repeats it after a third of the token's remaining lifetime, and at least every minute. Such a run
+	is killed after that interval or 10 s, whichever is longer. After a failure, the previous token stays in use.
 
 *LOCKD_ARGUMENT_WARNINGS*
 	The value _off_ runs a command as written although it looks like a mistake, such as a rule without effect.
@@ -383,34 +331,29 @@ When *lock*, *campaign* or *dev* runs a command, the exit status is normally the
 	Unless it is empty, _0_ or _false_, a wait for a lock is explained every three minutes.
 
 *XDG_CONFIG_HOME*, *HOME*
-	Used to locate the user's configuration file.
+	These locate the user's configuration file.
+
+For the variables that a command receives, see ENVIRONMENT in *lockctl-lock*(1).
 
 # FILES
 
 _~/.config/lockd/lockctl.conf_, _/etc/lockd/lockctl.conf_
-	If neither *--endpoints* nor *LOCKD_ENDPOINTS* is set, the endpoints come from the first of these files that
-	lists any. The final default is 127.0.0.1:7600. C and Python programs use this key too; see
-	*lockd_open*(3).
+	The defaults for *lockctl* and for every program that uses the client library. Options and variables take
+	precedence, and then the user's file. The final default for the endpoints is 127.0.0.1:7600.
 
 	```
 	endpoints = 10.0.0.1:7600,10.0.0.2:7600,10.0.0.3:7600
-	```
-
-	Spaces around commas are ignored, and multiple *endpoints* lines are combined. A _#_ or _;_ starts a comment at
-	the beginning of a line or after a space.
-
-	The keys *tls-ca*, *tls-cert*, *tls-key* and *tls-crl* give the TLS files, relative to this file's directory.
-	If both configuration files have one of these settings, the user's file takes precedence. However, *tls-cert*
-	and *tls-key* are always taken as a pair from one file. Every program that uses the client library reads these
-	keys, and must be able to read the files. Put *tls-cert* and *tls-key* in each user's own file, unless all users
-	of the host are meant to share one identity.
-
-	```
 	tls-ca = ca.crt
 	tls-cert = user.crt
 	tls-key = user.key
 	tls-crl = ca.crl
 	```
+
+	Several *endpoints* lines in one file are combined. A _#_ or _;_ starts a comment at the beginning of a line or
+	after a space. Paths are relative to the file's directory, and every client must be able to read them.
+
+	*tls-cert* and *tls-key* are always taken as a pair from one file. Put them in each user's own file, unless all
+	users of the host are meant to share one identity.
 
 # SEE ALSO
 
