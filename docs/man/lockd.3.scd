@@ -13,12 +13,9 @@ lockd - C client library for distributed locks and leader election
 *#include <lockd/groups.h>*++
 *#include <lockd/direct.h>*
 
-_cc ... $(pkg-config --cflags --libs lockd)_
-
 # DESCRIPTION
 
-liblockd is the client library of the lockd lock service. Open a *client* with *lockd_open*(3), and choose the calls by
-the kind of program:
+Open a *client* with *lockd_open*(3), and choose the calls by the kind of program:
 
 [[ *Program*
 :< *Calls*
@@ -66,8 +63,6 @@ int main(void) {
 }
 ```
 
-*lockd_run*(3) releases the lock when the function returns. It reports an error if the lock was lost before that.
-
 ## Lead whenever elected
 
 ```
@@ -106,8 +101,59 @@ int main(void) {
 }
 ```
 
-*lockd_lead*(3) campaigns again after a recall, a revocation or any outage. The lease is renewed until the function has
-returned, so a leader can finish its work.
+# TUNNELS
+
+A program that cannot reach the nodes, or has no certificate, can connect through *lockd-web --tunnels*. It needs only a
+URL and a bearer token, and no change to its code. Set *LOCKD_ENDPOINTS* to the gateway's URL, such as
+_https://locks.example.com:7680_, and *LOCKD_BEARER_TOKEN_FILE* to the file with the token.
+
+The library then opens a WebSocket to each node, called a *tunnel*. Locks, elections, watches and reads work as usual,
+but calls that manage the cluster or its access rules return *DENIED*. TUNNELS in *lockd_open*(3) has the details.
+
+# LINKING
+
+A program needs a C11 or C++17 compiler, and either pkg-config or CMake:
+
+```
+cc lock.c -o lock $(pkg-config --cflags --libs lockd)
+```
+
+```
+find_package(lockd REQUIRED)
+target_link_libraries(lock PRIVATE lockd::lockd)
+```
+
+If these do not find lockd in its directory P, set *PKG_CONFIG_PATH=P/lib/pkgconfig* or *-DCMAKE_PREFIX_PATH=P*. P must
+be an absolute path without a comma, colon or dollar sign.
+
+The archive's pkg-config file and a CMake build tree record _P/lib_ in the program, so link it again if you move P.
+Otherwise, link with *-Wl,-rpath,P/lib*, set *CMAKE_INSTALL_RPATH_USE_LINK_PATH*, or run *ldconfig* for _/usr/local_ on
+Debian and Ubuntu. A minimal image must include _libgcc_s_, unless it has the archive's library and the program uses
+neither exceptions nor thread cancellation.
+
+## Static linking
+
+With _liblockd-dev_ or an installation from source, use *cc -static* and *pkg-config --static*. The program still loads
+glibc's name service modules and the TLS plug-in at run time. Set *LD_LIBRARY_PATH* if the plug-in is not under the
+configured *CMAKE_INSTALL_PREFIX*, or if the program uses a sanitizer. A shared object that contains the static library
+stays loaded after *dlclose*(3), because a DNS lookup can outlast its client.
+
+## As part of a CMake project
+
+*FetchContent* and *add_subdirectory* add the library _lockd::lockd_, which is static unless *BUILD_SHARED_LIBS* is set,
+and its plug-in _lockd-tls_. The build needs GCC 16, CMake 4.4 and these Debian packages; without _libssl-dev_, it omits
+the plug-in:
+
+```
+sudo apt install git make binutils libc6-dev pkg-config protobuf-c-compiler libprotobuf-c-dev libxxhash-dev \\
+    libbsd-dev libmd-dev libssl-dev
+```
+
+To use TLS outside the build tree, add *install(TARGETS lockd lockd-tls DESTINATION lib)*, and set your program's
+*INSTALL_RPATH* to _$ORIGIN/../lib_.
+
+If your project exports a library that links lockd, its users must first call *find_package(lockd)*. *cmake --install
+BUILD --component lockd* installs the files that they need.
 
 # OTHER CALLS
 
@@ -149,7 +195,8 @@ locks under one lease. It must then replace that session after an outage.
 
 # FENCING TOKENS
 
-A paused holder can resume after its lease has expired. Send the fencing token with each operation, and have the
+The library measures a lease with CLOCK_BOOTTIME, which keeps running during suspend, and allows for clock drift. A
+paused holder can still resume after its lease has expired. Send the fencing token with each operation, and have the
 resource reject any token smaller than the greatest it has seen:
 
 ```
@@ -162,13 +209,43 @@ if (!lockd_fence_admit(&fence, token))
 Update the fence in the same transaction as the resource. Examples for files, SQLite, PostgreSQL and Redis are
 installed in _share/doc/lockd/fencing_.
 
-# TIME
+# CONVENTIONS
 
-Durations are in milliseconds. A _timeout_ms_ of *LOCKD_FOREVER* means no timeout.
+These rules apply to every call, unless its page says otherwise.
 
-A hold is valid until *lockd_hold_remaining_ms*() returns 0, and its signal fires before that. Check the signal after
-every blocking operation. The library measures the lease with CLOCK_BOOTTIME, which keeps running during suspend. The
-cluster waits longer, to allow for clock drift, before it grants the session's locks to another session.
+- A call stores its result in _ret_ on *OK*, and leaves _ret_ unchanged on error.
+- Structs that begin with _size_ can grow. Set _size_ to the size of the struct, and zero the members that you do not
+  use.
+- The library copies options and strings. A handle is valid until it or its client is closed. The strings of a result
+  are valid as long as the result, and a callback's event or result only during the callback. Functions that free, close
+  or stop something ignore NULL.
+- An *\_async* function returns immediately. Its _done_ is called exactly once if it returns *OK*, and otherwise never.
+- Durations are in milliseconds, and *LOCKD_FOREVER* means no limit. A cooldown, lock-delay or maximum hold time must be
+  shorter than 31 days.
+- Strings are UTF-8 without control characters. A lock name has 1 to 512 bytes, a value at most 4096, a label or host at
+  most 256, and an owner at most 128.
+
+The common errors are *CLOSED*, *NO_MEMORY*, *FORKED* and these:
+
+*MISUSE*
+	An argument is missing or invalid, or a callback has called a blocking function.
+
+*DEADLINE*
+	No response arrived in time, so the request may have taken effect.
+
+*UNREACHABLE*, *DISK_FULL*
+	The request could not be sent in time, and *lockd_last_error*(3) gives the cause. *DISK_FULL* means that full
+	disks prevent the election of a leader.
+
+*DENIED*
+	The access rules do not allow the request; see *lockd_set_rule*(3).
+
+*LIMIT*
+	A limit of the cluster has been reached, or the client has 65536 pending requests. If a node is only overloaded,
+	the library retries.
+
+*TOO_OLD*
+	A node does not support the request. Upgrade all nodes.
 
 # OUTCOMES
 
@@ -182,9 +259,9 @@ of three outcomes:
 	The request had no effect and never will. It is safe to retry.
 
 *unknown*
-	The request may have taken effect, or may do so later. A timeout (*DEADLINE*) has this outcome. The library
-	then cancels an acquire, or completes a release, in the background. The release of a lease and an admin
-	operation also return *DEADLINE* if the library had to send them again and the access rules denied that copy.
+	The request may have taken effect, or may do so later. After *DEADLINE*, the library cancels an acquire, or
+	completes a release, in the background. The release of a lease and an admin operation also return *DEADLINE* if
+	the access rules denied a repeated copy.
 
 *lockd_status_name*() and *lockd_status_text*() return the name and meaning listed below. These pages omit the _LOCKD\__
 prefix from status names.
@@ -301,42 +378,31 @@ prefix from status names.
 :  unknown
 :  the change is recorded, but is not yet in force in every group
 
-In a program, write *LOCKD_COOLDOWN* for *RESTING*.
-
-No call returns *MOVED*, because the library retries in the lock's new group. A status that is not in the table comes
-from a newer cluster, and its outcome is unknown.
-
-# OWNERSHIP
-
-The library copies the options and strings passed to it. A handle is valid until it is closed. Each result list has its
-own free function, which also frees the strings in the list.
+In a program, write *LOCKD_COOLDOWN* for *RESTING*. No call returns *MOVED*, because the library retries in the lock's
+new group. A status that is not in the table comes from a newer cluster, and its outcome is unknown.
 
 # LIBRARY VERSIONS
 
-A program that was built with the previous release works with this library. Structs that begin with _size_ can grow, so
-set _size_ to the size of the whole struct, and zero all members that the program does not set. Rebuild a program of an
-earlier release if the dynamic loader refuses it, or if a call returns *MISUSE* for its struct.
+A program that was built with the previous release works with this library. Rebuild a program of an earlier release if
+the dynamic loader refuses it, or if a call returns *MISUSE* for its struct.
 
-The library refuses a node that is too old, and tries the other endpoints. If none remains, calls return *UNREACHABLE*,
-and *lockd_last_error*(3) names the node to upgrade. _COMPATIBILITY.md_ in _share/doc/lockd_ lists the supported
-releases.
+The library refuses a node that is too old. If no other remains, calls return *UNREACHABLE*, and *lockd_last_error*(3)
+names the node to upgrade.
 
 # THREADS
 
 All functions are thread-safe, but do not start a call on a handle that is closed or being closed.
 
-Each client has one I/O thread, and starts a second thread for its callbacks with the first session or callback. If
-that fails, opening the session returns *NO_MEMORY*. These threads block all signals. Resolving a host name uses a
-temporary thread.
+Each client has one I/O thread, and starts a second thread for its callbacks with the first session or callback. These
+threads block all signals. Resolving a host name uses a temporary thread.
 
 Callbacks run one at a time per client. A callback may call *\_async* functions and accessors such as
-*lockd_session_get_state*(), but no blocking function. Its requests are sent when no more callbacks are due. Callbacks
-should return quickly: a slow one does not delay keep-alives or blocking calls, but it delays all other callbacks of the
-client, including the report of an expired session. To run callbacks on your own thread, see *lockd_dispatch*(3).
+*lockd_session_get_state*(), but no blocking function. Its requests are sent when no more callbacks are due. A slow
+callback delays the client's other callbacks, but no keep-alive or blocking call. To run callbacks on your own thread,
+see *lockd_dispatch*(3).
 
-A hold's signal and its descriptor wait for no callback. Like the report of an expired session, they need no memory, new
-thread or new descriptor. Renewal resumes when such a shortage ends. If memory is too short to track or report
-a revocation, the session expires instead.
+A hold's signal and its descriptor wait for no callback. They also work when the process is out of memory, threads or
+descriptors. If the library then cannot track a revocation, the session expires.
 
 # THREAD CANCELLATION
 
@@ -349,39 +415,27 @@ they wait:
 :  leaves the queue; at a cancellation point in the program's function, releases the lock
 |  *lockd_acquire_with*(), *lockd_acquire*()
 :  leaves the queue and releases a late grant
-|  *lockd_lease_acquire*()
-:  as after a timeout
-|  *lockd_session_open*()
+|  *lockd_lease_acquire*(), *lockd_session_open*()
 :  as after a timeout
 |  *lockd_hold_wait*(), *lockd_hold_wait_lost*()
 :  the hold is unchanged
 
-Every other call completes first, within its timeout. Callbacks run with cancellation disabled, also in
-*lockd_dispatch*(3) and *lockd_backup*(3). They must not enable it or leave by *pthread_exit*(3) or *longjmp*(3).
-Asynchronous cancellation is not supported.
+Every other call completes first. Callbacks always run with cancellation disabled, and must not enable it or leave by
+*pthread_exit*(3) or *longjmp*(3). Asynchronous cancellation is not supported.
 
 A hold or session that a cancelled thread has already received stays valid, and is renewed. Release it in a cleanup
 handler (*pthread_cleanup_push*(3)), or use *lockd_run*().
 
 # C++ EXCEPTIONS
 
-[[ *Thrown by*
-:< *Effect*
-|  the function of *lockd_run*() or *lockd_lead*()
-:  releases the lock as after a failed job, and reaches the caller
-|  the function of *lockd_backup*()
-:  cancels the backup, and reaches the caller
-|  any other callback
-:  calls *std::terminate*(); the locks expire with their leases
-
-In the first two cases, the client stays usable. The last case applies on the library's threads, and also on the
-program's thread in *lockd_dispatch*(3) or while a session or client is closed. Catch exceptions inside these callbacks.
-The _unlock_ and _relock_ functions of a direct call must not throw.
+An exception from the function of *lockd_run*() or *lockd_lead*() releases the lock as after a failed job, and one from
+the function of *lockd_backup*() cancels the backup. Both reach the caller, and the client stays usable. An exception
+from any other callback calls *std::terminate*(), on any thread.
 
 # POSIX SIGNALS
 
-The library installs no signal handlers and never raises SIGPIPE. A signal handler does not interrupt a call: the call
-continues afterwards with its original deadline.
+The library installs no signal handlers and never raises SIGPIPE. A signal neither interrupts a call nor changes its
+deadline.
 
 Only *lockd_run_cancel*() is async-signal-safe. A handler must not call any other function of the library, or jump out
 of one. This includes calling *exit*(3) if an exit handler uses the library, or if the program uses
@@ -393,27 +447,18 @@ After *fork*(2) or *daemon*(3), the parent keeps its sessions and locks. In the 
 *FORKED*, a hold's signal is *LOCKD_SIGNAL_LOST*, and closing has no effect. The child can open its own client. All
 descriptors of the library are closed on *execve*(2).
 
-With TLS, *fork*(2) waits until the library is outside OpenSSL, so that the child inherits none of its locks. OpenSSL
-also takes a lock when a thread that has used it ends. If the program initialises the system's shared OpenSSL before
-liblockd does, it must not fork while one of its own threads that has called the library is ending.
+With TLS, *fork*(2) waits until the library is outside OpenSSL. If the program initialises the system's shared OpenSSL
+before liblockd does, it must not fork while a thread that has called the library is ending, because that thread takes
+an OpenSSL lock.
 
 # EXIT
 
 A process may exit at any time, even while other threads are inside the library. Nothing is released automatically, so
-its locks stay held until their leases expire. This also applies if the function of *lockd_run*() calls *exit*(3).
+its locks stay held until their leases expire.
 
 To release locks at once, close the session and then the client. This also works in an *atexit*(3) handler or the
-destructor of a static C++ object, with or without TLS. If the program itself initialises the system's shared OpenSSL 3
-before liblockd does, it must register the handler after that, or pass *OPENSSL_INIT_NO_ATEXIT*. Otherwise OpenSSL has
-shut down before the handler runs.
-
-# ENVIRONMENT
-
-*LOCKD_ENDPOINTS*
-	Default endpoints for *lockd_open*(3).
-
-*LOCKD_TLS_CA*, *LOCKD_TLS_CERT*, *LOCKD_TLS_KEY*, *LOCKD_TLS_CRL*
-	Default TLS files; see *lockd_open*(3).
+destructor of a static C++ object. If the program initialises the system's shared OpenSSL 3 before liblockd does, it
+must register the handler after that, or pass *OPENSSL_INIT_NO_ATEXIT*.
 
 # SEE ALSO
 

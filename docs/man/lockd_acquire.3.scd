@@ -79,32 +79,21 @@ These calls remain supported, but new programs should use the calls on the right
 *lockd_acquire*() acquires the exclusive lock _name_ for a session. The queue, _value_, _wait_ms_ and _timeout_ms_ work
 as in *lockd_acquire_with*(3).
 
-*lockd_release*() releases the grant identified by _name_ and _token_. The next waiter is granted the lock in the same
-atomic step. If the lock belongs to a hold, the whole hold signals a loss, but keeps its other locks until
-*lockd_hold_release*(3) frees it. The token of an earlier use of a cached lock gives *NOT_HOLDER*.
+*lockd_release*() releases the grant identified by _name_ and _token_. If the lock belongs to a hold, the whole hold
+signals a loss, but keeps its other locks until *lockd_hold_release*(3) frees it. The token of an earlier use of a
+cached lock gives *NOT_HOLDER*.
 
-Prefer *lockd_hold_release*(3) for shared holds. They can have the same token, so each call of *lockd_release*() releases
-the session's oldest one, which may be another thread's. If that hold has further locks, an earlier shared acquire of
-this lock that is still pending returns *CANCELLED*, and an earlier hold whose downgrade is unconfirmed is lost.
+Prefer *lockd_hold_release*(3) for shared holds. They can have the same token, so each call of *lockd_release*()
+releases the session's oldest one, which may be another thread's. This can also cancel or end the session's other shared
+requests for the lock.
 
-*lockd_campaign*() and *lockd_resign*() are aliases of these two calls for leader election.
-
-## Changing the value
-
-*lockd_set_value*() works like *lockd_hold_set_value*(3), for the exclusive lock with this name and token. The lock may
-also belong to a hold.
-
-## Asynchronous calls
-
-The *\_async* functions use _done_ and _ret_sequence_ like *lockd_acquire_with_async*(3).
+*lockd_campaign*() and *lockd_resign*() are aliases of these two calls. *lockd_set_value*() works like
+*lockd_hold_set_value*(3), for the exclusive lock with this name and token.
 
 ## Timeouts
 
-After an acquire returns *DEADLINE*, the library cancels it in the background and releases any late grant.
-
-After a release returns *DEADLINE*, the library retries it until the cluster confirms it or the session ends. Stop using
-the lock in either case. To wait for the confirmation, repeat the call. Both *OK* and *NOT_HOLDER* mean that the grant
-has ended. Do not repeat it if the session may have another shared hold of the lock.
+After a release returns *DEADLINE*, stop using the lock. To wait for the confirmation, repeat the call, unless the
+session may have another shared hold of the lock. Both *OK* and *NOT_HOLDER* mean that the grant has ended.
 
 *lockd_resolve*() waits for the final result of the request with the given sequence number. For a timed-out acquire,
 *CANCELLED* confirms that the request neither holds the lock nor waits for it.
@@ -115,37 +104,28 @@ After *lockd_session_on_recall*(), the library calls _on_recall_, unless it is N
 *LOCKD_TAKEN*; see RECALLS in *lockd_acquire_with*(3).
 
 *lockd_grant_recall*() returns the same value, or 0 if there has been no recall. It also returns *LOCKD_TAKEN* if the
-session has expired or does not hold the lock with this token. It never blocks.
-
-Until the program has called either function, an immediate revocation abandons the session; see
-*lockd_session_abandon*(3).
+session has expired or does not hold the lock with this token. It never blocks. Until the program has called either
+function, an immediate revocation causes *lockd_session_abandon*(3).
 
 ## Reading locks
 
-*lockd_list*() returns the held locks whose names start with _prefix_, sorted by name. NULL matches all locks.
-*lockd_show*() returns a list with one lock, including its waiters in queue order. Both report one holder per lock.
-*lockd_look*(3) describes _held_ms_, _read_ and the errors of a read.
+*lockd_list*() returns the held locks whose names start with _prefix_ (NULL: all), sorted by name. *lockd_show*()
+returns one lock with its waiters in queue order. Both report one holder per lock; see also *lockd_look*(3).
+*lockd_lock_list_free*() frees the result.
 
 # RETURN VALUE
 
-On *OK*, _ret_grant_ contains the fencing token, the revision of the grant and the sequence number of the request.
-
-On any error except *MISUSE*, it contains the sequence number for *lockd_resolve*(). If the session already holds the
-lock through one of its last 1024 requests, it also contains that grant's token and revision. A failed second acquire
-into the same variable therefore preserves the token needed for the release.
+On *OK*, _ret_grant_ contains the fencing token, the revision of the grant and the sequence number of the request. On
+any error except *MISUSE*, it contains the sequence number, and also the token and revision if the session already holds
+the lock through one of its last 1024 requests.
 
 # ERRORS
 
-*HELD*, *WAIT_EXPIRED*, *CANCELLED*, *DEADLINE*, *UNREACHABLE*, *DISK_FULL*, *DENIED*, *LIMIT*
-	See *lockd_acquire_with*(3).
+Those of *lockd_acquire_with*(3), and:
 
 *NOT_HOLDER*
-	The session does not hold the lock with this token, or tried to change the value of a shared lock or a semaphore.
-	The call had no effect.
-
-*SESSION_EXPIRED*
-	The lease has ended, so the session's locks must not be used. The library still sends cancellations and releases
-	when it next reaches the cluster.
+	The session does not hold the lock with this token, or tried to change the value of a shared lock or a
+	semaphore.
 
 *STALE*
 	The request passed to *lockd_resolve*() is so old that its result has been discarded.
@@ -154,20 +134,7 @@ into the same variable therefore preserves the token needed for the release.
 	The lock passed to *lockd_show*() is not held.
 
 *MISUSE*
-	As in *lockd_acquire_with*(3), or the session already has a recall callback.
-
-*CLOSED*, *NO_MEMORY*, *FORKED*
-	See *lockd*(3).
-
-# OWNERSHIP
-
-Strings are copied. The caller provides _ret_grant_. The grant passed to _done_ is valid only during the callback. Free
-a list with *lockd_lock_list_free*(), which also frees its strings and ignores NULL.
-
-# THREADS
-
-These functions are thread-safe. Do not call the blocking ones from a callback. Several threads may use one session
-concurrently.
+	The session already has a recall callback.
 
 # SEE ALSO
 

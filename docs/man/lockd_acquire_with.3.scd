@@ -54,36 +54,31 @@ enum lockd_status lockd_session_inherit(struct lockd_client *client,
 # DESCRIPTION
 
 *lockd_acquire_with*() acquires one or more locks for a session and returns a *hold*, a handle for all of them. Use the
-hold as described in *lockd_hold_wait*(3), and release it when its signal fires. *lockd_run*(3) also manages the session
-and the release.
+hold as described in *lockd_hold_wait*(3), and release it when its signal fires.
 
-Locks are not reentrant. _timeout_ms_ limits the wait for a response; use *LOCKD_FOREVER* or a value greater than
-_wait_ms_.
-
-Set _size_ to _sizeof(struct lockd_with)_ and give at least one name. The other members may be 0.
+Locks are not reentrant. _timeout_ms_ limits the wait for a response, so make it longer than _wait_ms_.
 
 _names_, _n_names_
-	Up to 64 distinct names, totalling at most 4096 bytes. They are acquired one by one in sorted order, so two such
+	1 to 64 distinct names, totalling at most 4096 bytes. They are acquired one by one in sorted order, so two such
 	requests cannot deadlock each other. If the call fails, the locks acquired so far are released. It fails with
-	*CANCELLED* if an operator revokes one of them, immediately or at the end of the lease, while it waits for
-	another. With several Raft groups, each name needs its own round trip unless the names share a hash tag, as
-	_{order-7}/a_ and _{order-7}/b_ do.
+	*CANCELLED* if an operator revokes one of them while it waits for another. With several Raft groups, each name
+	needs its own round trip unless the names share a hash tag, as _{order-7}/a_ and _{order-7}/b_ do.
 
 _value_
-	Text that other clients can read while the lock is held. NULL means empty.
+	Text that other clients can read while the lock is held.
 
 _wait_ms_
-	The maximum time in the queue. *LOCKD_TRY* (0) succeeds only if the lock is free and has no waiters.
-	*LOCKD_FOREVER* waits indefinitely. The cluster starts the timer when the request joins the queue, which it may
-	delay by up to 10 ms while the lock is held. The timer continues across leader changes and slot moves.
+	The maximum time in the queue. *LOCKD_TRY* (0) succeeds only if the lock is free and has no waiters. The cluster
+	starts the timer when the request joins the queue, which it may delay by up to 10 ms while the lock is held. The
+	timer continues across leader changes and slot moves.
 
 _permits_, _of_
 	Uses each lock as a semaphore of size _of_ and acquires _permits_ permits. A request with a different _of_ than
 	the current holders waits until the lock is free. Permits are not fenced.
 
 _delay_ms_
-	The lock-delay: if the session expires, the locks stay unavailable for this time. For a resource that cannot
-	check fencing tokens, this gives the former holder's in-flight operations time to finish.
+	The lock-delay: if the session expires, the locks stay unavailable for this time, so that the former holder's
+	operations can finish.
 
 _hold_ms_
 	The locks are recalled after all of them have been held for this time. From then on they are not reserved for a
@@ -93,22 +88,18 @@ _flags_ is a bitwise OR of the following:
 
 *LOCKD_SHARED*
 	Acquires in shared mode, like a read lock. Overlapping shared holders have the same fencing token. A shared
-	request does not overtake a waiting exclusive request. With _permits_, the result is *MISUSE*, unless _of_
-	divided by _permits_ is at least 4194304, which limits nothing.
+	request does not overtake a waiting exclusive request. With _permits_, the result is *MISUSE* unless _of_ /
+	_permits_ is at least 4194304, which limits nothing.
 
 *LOCKD_CACHE*
-	Caches the lock. After a release, the session keeps it for up to a minute, or until another session requests it.
-	Acquiring a cached lock needs no round trip and still returns a greater token each time. Use this when one
-	client acquires a lock repeatedly. Other sessions need longer to acquire a cached lock than a free one, because
-	its holder must release it first. A cached lock counts towards quotas.
+	Caches a single exclusive lock that one client acquires repeatedly. After a release, the session keeps it for up
+	to a minute, or until another session requests it, and it counts towards quotas. Acquiring it again needs no
+	round trip and still returns a greater token. These tokens count by one, so a *double* can make them equal, but
+	never equal to another holder's.
 
-	These tokens count by one, so a *double* can make them equal. It still distinguishes them from the tokens of
-	every other holder.
-
-	If the lock has no waiter, another session's *LOCKD_TRY* waits up to 300 ms for that release. It returns *HELD*
-	as soon as the holder reports that the lock is in use. If the holder does not answer in time, it returns *HELD*
-	even though the lock is idle. A request for several names uses the whole 300 ms if a cached lock is in use, and
-	holds its earlier names meanwhile.
+	If the lock has no waiter, another session's *LOCKD_TRY* waits up to 300 ms for the release. It returns *HELD*
+	as soon as the holder reports that the lock is in use, or if the holder does not answer in time. A request for
+	several names waits the whole 300 ms for a lock in use, and holds its earlier names meanwhile.
 
 *LOCKD_UNLESS_COOLDOWN*
 	Returns *COOLDOWN* instead of waiting for a cooldown to end.
@@ -120,80 +111,65 @@ _flags_ is a bitwise OR of the following:
 
 *LOCKD_KEEP_PLACE*
 	Keeps the request in the queue through an outage, like *lockd_run*(3). While it waits and the session holds no
-	lock, the end of the lease leaves the session in *JEOPARDY*. The session expires if the cluster has ended it, was
-	replaced, or rejects the credentials. A grant is reported after the lease has been renewed.
+	lock, the end of the lease leaves the session in *JEOPARDY*. The session expires if the cluster has ended it,
+	was replaced, or rejects the credentials. A grant is reported after the lease has been renewed.
 
 ## Asynchronous calls
 
-*lockd_acquire_with_async*() returns immediately. If it returns *OK*, _done_ is called exactly once, with the hold or an
-error; otherwise it is not called. _ret_sequence_ receives the number that identifies the request within its session.
-A limited _wait_ms_ also ends the call in an outage; see *lockd_set_async_timeout*(3).
+*lockd_acquire_with_async*() stores in _ret_sequence_ the number that identifies the request within its session. A
+limited _wait_ms_ also ends the call in an outage; see *lockd_set_async_timeout*(3).
 
 *lockd_cancel*() cancels the acquire with that sequence number, and _done_ is due within 1 s. If the grant came first,
-_done_ receives *OK* and the lock is held. After *DEADLINE*, the library goes on withdrawing the request and releases any
-late grant. After any other result, the request neither holds the lock nor waits for it.
-
-## Concurrent requests
-
-A session can have 4096 waiting acquires in each Raft group. They do not delay its other requests, and a release or
-cancellation is never refused because of them. A further acquire in that group returns *LIMIT* only if it would have to
-wait, so a free lock is still granted and *LOCKD_TRY* works as usual.
+_done_ receives *OK* and the lock is held. After *DEADLINE*, the library goes on withdrawing the request and releases
+any late grant. After any other result, the request neither holds the lock nor waits for it.
 
 # USING A HOLD
 
 *lockd_hold_release*() releases the locks and frees the hold, whatever the result. A nonzero _cooldown_ms_ starts a
-*cooldown*, during which the locks are not granted. Use it to keep a completed job from running again too soon.
-It must be shorter than 31 days, like _delay_ms_ and _hold_ms_; otherwise the result is *MISUSE* and the hold is
-unchanged.
-After *DEADLINE*, the library retries the release until the cluster confirms it or the session ends there.
-*lockd_hold_set_release_mode*(3) makes it return without waiting.
+*cooldown*, during which the locks are not granted. If it is too long, the result is *MISUSE* and the hold is unchanged.
+*lockd_hold_set_release_mode*(3) makes the call return without waiting.
 
 *lockd_session_close*(3) and *lockd_session_detach*() complete an unconfirmed release with a cooldown before they end
 the session, if necessary in the background. *OK* from them therefore confirms the cooldown, unless the lock was
 revoked. The cooldown is lost if the session expires on the cluster, or *lockd_close*(3) is called, before the release
 arrives. To keep the lock unavailable in these cases too, set _delay_ms_.
 
-*lockd_hold_release_async*() does the same without waiting for the result. *lockd_hold_release_async_with*() reports the
-result to _done_; if it returns an error itself, _done_ is not called and the hold is unchanged.
+*lockd_hold_release_async*() releases without reporting the result, and *lockd_hold_release_async_with*() reports it to
+_done_. If the latter returns an error itself, the hold is unchanged.
 
 *lockd_hold_share*() downgrades a single exclusive lock to shared mode. The hold gets a new, greater fencing token.
 After *DEADLINE*, treat the lock as shared: the downgrade continues in the background, and the token changes when the
 cluster confirms it. To wait for the result, repeat the call.
 
-*lockd_hold_name*() returns name number _i_ in sorted order, or NULL if _i_ is out of range.
-
-*lockd_hold_revision*() returns the revision of the grant, and *lockd_hold_age_ms*() the time since the client received
-it.
-
-*lockd_session_next_hold*() iterates over a session's holds. Pass NULL to get the first. It returns NULL after the last.
+*lockd_hold_name*() returns name number _i_ in sorted order, or NULL. *lockd_hold_revision*() returns the revision of
+the grant, and *lockd_hold_age_ms*() the time since the client received it. *lockd_session_next_hold*() iterates over a
+session's holds, starting and ending with NULL. A hold is valid until it is released or its session is closed.
 
 # RECALLS
 
-A recall asks the holder to release a lock. It is sent when another session requests a cached lock, when _hold_ms_ has
-passed, or on an operator's request (*lockd_give_order*(3)). The library calls _on_recall_ with one of the values below.
-*lockd_hold_recall*() returns the same value, or 0 if there has been no recall. After the session has expired, it
-returns *LOCKD_TAKEN*. Unlike the signal of *lockd_hold_wait*(3), neither warns before the lease ends.
+A recall asks the holder to release a lock. It arrives, even across reconnects, when another session requests a cached
+lock, when _hold_ms_ has passed, or on an operator's request (*lockd_give_order*(3)). The library calls _on_recall_ with
+one of the values below. *lockd_hold_recall*() returns the same value, or 0 if there has been no recall. After the
+session has expired, it returns *LOCKD_TAKEN*. Unlike the signal of *lockd_hold_wait*(3), neither warns before the lease
+ends.
 
 *LOCKD_WANTED*
-	Release the lock soon. The library itself releases a cached lock that is not in use. After *lockctl revoke* without
-	*--now*, or the max-hold of an access rule, the session is not renewed until the lock is released, so ignoring
-	the recall costs the session all its locks. *lockd_hold_is_revoked*() returns 1 in these cases, as after
-	*LOCKD_TAKEN*.
+	Release the lock soon. After *lockctl revoke* without *--now*, or the max-hold of an access rule, the session is
+	not renewed until the lock is released, so ignoring the recall costs the session all its locks.
+	*lockd_hold_is_revoked*() returns 1 in these cases, as after *LOCKD_TAKEN*.
 
 *LOCKD_TAKEN*
 	An operator revoked the lock immediately (*lockctl revoke --now*), and another session may already hold it. Stop
 	using all locks of the hold, and release it. If the program has no _on_recall_ and checks only its session, the
 	library calls *lockd_session_abandon*(3).
 
-After every reconnect or leader change, the library compares the session's holds with the cluster's, so it also reports
-a revocation whose notification was lost.
-
 # SESSION HANDOVER
 
 Handover passes a session's locks to a successor process, for example during an upgrade or after a crash.
 
 . The holder calls *lockd_session_entrust*() with _secret_, an unguessable string of at least 16 bytes. The cluster
-  stores only its digest. NULL disables handover again. After *DEADLINE*, the change continues, and a detach waits for it.
+  stores only its digest. NULL disables handover again. After *DEADLINE*, the change continues, and a detach waits for
+  it.
 . The session expires, or the holder ends it with *lockd_session_detach*(). Its locks stay reserved for _linger_ms_.
 . The successor calls *lockd_session_inherit*() with the old session's ID and the secret, and gets a new session that
   holds the locks. The call waits while the old lease is valid, so the two processes never hold the locks at the same
@@ -210,15 +186,12 @@ session's callbacks, even beyond its timeout. After *DEADLINE*, the handle is
 invalid and the detach continues in the background; *lockd_close*(3) and *exit*(3) wait up to 3 s for it. If the session
 expires first, the cluster cannot tell those locks apart, and reserves them too.
 
-If *lockd_session_inherit*() times out (*DEADLINE* or *UNREACHABLE*) or the successor crashes during the call, the locks
-stay reserved, and the call can be repeated with the same ID. The next attempt may have to wait for one TTL.
-
-# RETURN VALUE
-
-*lockd_acquire_with*() returns *OK* and stores the hold in _ret_. On error, _ret_ is unchanged and no lock is held.
-After *DEADLINE*, the library releases any late grant.
+If *lockd_session_inherit*() times out or its process crashes, the locks stay reserved. A repeated call may have to wait
+for one TTL.
 
 # ERRORS
+
+After an error, no lock is held. CONVENTIONS in *lockd*(3) has the common errors.
 
 *HELD*
 	_wait_ms_ is *LOCKD_TRY*, and the lock has a holder or waiter, possibly this session.
@@ -229,52 +202,21 @@ After *DEADLINE*, the library releases any late grant.
 *CANCELLED*
 	The acquire was cancelled by *lockd_cancel*(), or an operator ended the session or revoked the grant first.
 
-*DEADLINE*
-	No response arrived in time, and the outcome is unknown.
-
-*UNREACHABLE*
-	The acquire could not be sent before the timeout and had no effect. *lockd_last_error*(3) gives the cause.
-
-*DISK_FULL*
-	Full disks prevent the cluster from electing a leader. The acquire had no effect.
-
-*DENIED*
-	The access rules do not allow the request. See *lockd_set_rule*(3).
-
 *LIMIT*
-	The session has too many waiters (see *Concurrent requests*), the client has 65536 pending requests, or a
-	cluster limit has been reached. A release never returns this error. If a node is overloaded, the library retries
-	instead.
+	The acquire would have to wait, and the session has 4096 waiting acquires in that Raft group. These never delay
+	its other requests, and a release never returns this error.
 
 *SESSION_EXPIRED*
 	The lease has ended. For *lockd_session_inherit*(), the old session has ended and its locks are no longer
 	reserved.
 
-*COOLDOWN*, *DEADLOCK*
-	See *LOCKD_UNLESS_COOLDOWN* and *LOCKD_UNLESS_DEADLOCK*.
-
 *NOT_HOLDER*
 	For *lockd_hold_release*(), an operator had revoked the lock. For *lockd_hold_share*(), the hold is not a single
 	exclusive lock. For *lockd_session_inherit*(), the secret is wrong.
 
-*TOO_OLD*
-	The cluster does not support this yet.
-
 *MISUSE*
-	A name is missing, invalid or repeated; a flag is unknown; _permits_ is not between 1 and _of_, or limits
-	*LOCKD_SHARED*; or *LOCKD_CACHE* is set for anything but a single exclusive lock. A name has at most 512 bytes
-	and a value at most 4096, in UTF-8 without control characters. Also returned for a sequence number that the session
-	has not used, a blocking call from a callback, and the release of a hold that belongs to *lockd_run*(3).
-
-# OWNERSHIP
-
-The library copies _with_ and its strings. A hold and its names are valid until the hold is released or its session is
-closed.
-
-# THREADS
-
-These functions are thread-safe. _done_ and _on_recall_ run on a library thread and must not block. They may call
-*lockd_hold_release_async*().
+	A name is repeated, _permits_ is not between 1 and _of_, the session has not used the sequence number, or the
+	released hold belongs to *lockd_run*(3).
 
 # SEE ALSO
 

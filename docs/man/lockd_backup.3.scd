@@ -25,12 +25,12 @@ enum lockd_status lockd_backup_check(int fd, struct lockd_backup_info *ret,
 
 # DESCRIPTION
 
-*lockd_backup*() creates a backup while the cluster keeps serving. The backup is a snapshot of the fencing tokens,
-locks, sessions and request results at one log index. It includes every operation that completed before the call. *lockd
-restore* creates a new cluster from it.
+*lockd_backup*() takes an online snapshot of the fencing tokens, locks, sessions and request results at one log index.
+It includes every operation that completed before the call. *lockd restore* creates a new cluster from it.
 
 _node_ selects the node that makes the snapshot; 0 selects the leader. The library passes the backup file to _write_ in
-consecutive chunks. _write_ returns 0 to continue, or any other value to cancel.
+consecutive chunks, on the caller's thread and with no mutex held. _write_ returns 0 to continue, or any other value to
+end the call with *CANCELLED*.
 
 If the node or connection fails, the backup restarts with a chunk at offset 0, and _write_ must discard the earlier
 chunks. The file is complete and verified only when the call returns *OK*, so write it under a temporary name.
@@ -70,6 +70,8 @@ On *OK*, both functions fill in _ret_:
 
 # ERRORS
 
+CONVENTIONS in *lockd*(3) has the common errors.
+
 *NOT_READY*
 	A group has lost its quorum or is being recovered. See *lockd_recover_group*(3).
 
@@ -78,34 +80,14 @@ On *OK*, both functions fill in _ret_:
 
 *DAMAGED*
 	For *lockd_backup*(), the received data failed verification; *lockd_last_error*(3) has details. For
-	*lockd_backup_check*(), the file is truncated, corrupt or not a backup; _ret_fault_ receives the reason.
-
-*CANCELLED*
-	_write_ returned a nonzero value.
+	*lockd_backup_check*(), the file is truncated, corrupt or not a backup; _ret_fault_ receives the reason as a
+	static string.
 
 *LIMIT*
 	The state of a group exceeds 1 GiB, and the node is a 32-bit build.
 
 *DEADLINE*
-	The backup did not complete within _timeout_ms_. *lockd_last_error*(3) reports whether slot moves kept
-	restarting it.
-
-*UNREACHABLE*
-	No node could be reached.
-
-*MISUSE*
-	An argument is missing, or the call was made from a callback.
-
-*CLOSED*, *NO_MEMORY*, *FORKED*
-	See *lockd*(3).
-
-# OWNERSHIP
-
-A chunk is valid only during the call to _write_. The string stored in _ret_fault_ is static.
-
-# THREADS
-
-_write_ runs on the thread that called *lockd_backup*(), with no library mutex held.
+	*lockd_last_error*(3) reports whether slot moves kept restarting the backup.
 
 # SEE ALSO
 

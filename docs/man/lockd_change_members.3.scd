@@ -26,8 +26,8 @@ enum lockd_status lockd_transfer_leader(struct lockd_client *client, uint32_t no
 
 # DESCRIPTION
 
-*lockd_change_members*() applies _n_ changes as one membership change. Each entry names a different node, and _kind_
-gives its desired role:
+*lockd_change_members*() applies _n_ changes, from 1 to 18, as one membership change. Each entry names a different node,
+and _kind_ gives its desired role:
 
 *LOCKD_MEMBER_VOTER*
 	Makes the node a voter. A joining node must already be running and have connected to the cluster. It starts as a
@@ -38,8 +38,8 @@ gives its desired role:
 
 *LOCKD_MEMBER_SPARE*
 	Makes a learner or a joining node a spare, which replaces a dead voter automatically; see *cluster spare* in
-	*lockctl-cluster*(1). In *lockd_nodes*(3), its _roles_ are *LOCKD_ROLE_LEARNER* and *LOCKD_ROLE_SPARE*. A voter that a
-	spare has replaced also has *LOCKD_ROLE_REPLACED*. *LOCKD_MEMBER_VOTER* and *LOCKD_MEMBER_LEARNER* remove
+	*lockctl-cluster*(1). In *lockd_nodes*(3), its _roles_ are *LOCKD_ROLE_LEARNER* and *LOCKD_ROLE_SPARE*. A voter
+	that a spare has replaced also has *LOCKD_ROLE_REPLACED*. *LOCKD_MEMBER_VOTER* and *LOCKD_MEMBER_LEARNER* remove
 	the mark. A request that changes any role or the set of members, or that names a role for either node of a swap,
 	makes all swaps permanent and clears *LOCKD_ROLE_REPLACED*.
 
@@ -61,15 +61,15 @@ delayed by a few milliseconds during the transfer.
 Both calls can take minutes, but do not delay other requests of the client. *lockd_nodes*(3) lists the members and the
 joining nodes (_candidates_).
 
-# RETURN VALUE
-
-*OK* means that the requested membership or leader is in effect. For a transfer with _node_ 0, it means that the leader
-has changed. If the leader rejects the request, *lockd_last_error*(3) starts with its reason.
+*OK* means that the requested membership or leader is in effect. If the leader rejects the request,
+*lockd_last_error*(3) starts with its reason.
 
 # ERRORS
 
+CONVENTIONS in *lockd*(3) has the common errors.
+
 *UNSETTLED*
-	Another membership change or leadership transfer is in progress. The request had no effect.
+	Another membership change or leadership transfer is in progress.
 
 *NOT_READY*
 	A node has not connected, runs a release that is too old, does not respond or did not catch up. The voters are
@@ -77,30 +77,12 @@ has changed. If the leader rejects the request, *lockd_last_error*(3) starts wit
 	eligible to lead, or did not take over in time.
 
 *INVALID*, *LIMIT*
-	The resulting membership would be invalid or too large. The request had no effect. A spare is *INVALID* if the
-	node is a voter, or if the replication factor is reduced.
+	The resulting membership would be invalid or too large. A spare is *INVALID* if the node is a voter, or if the
+	replication factor is reduced.
 
 *DEADLINE*
-	The outcome is unknown. The change may still complete, or may stop with a joining node left as a learner. Repeat
-	the call to complete it.
-
-*UNREACHABLE*, *DISK_FULL*
-	The request was not sent. *DISK_FULL* means that full disks prevent the election of a leader.
-
-*MISUSE*
-	_n_ is not between 1 and 18, a node ID is 0 or repeated, a priority exceeds 255, an address is too long or not
-	valid text, or the call was made from a callback.
-
-*CLOSED*, *NO_MEMORY*, *FORKED*
-	See *lockd*(3).
-
-# OWNERSHIP
-
-The library uses _changes_ and its strings only during the call.
-
-# THREADS
-
-These functions are thread-safe. Do not call them from a callback.
+	The change may still complete, or may stop with a joining node left as a learner. Repeat the call to complete
+	it.
 
 # SEE ALSO
 

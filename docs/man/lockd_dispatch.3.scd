@@ -17,25 +17,23 @@ enum lockd_status lockd_set_async_timeout(struct lockd_client *client, int timeo
 
 # DESCRIPTION
 
-By default, callbacks run on a library thread. The first two functions run them on an application thread instead.
+The first two functions move the callbacks from the library's thread to one of the application.
 
 *lockd_poll_fd*() stores in _ret_fd_ a file descriptor for *poll*(2) or *epoll*(7). It is readable while callbacks are
-pending. Call this function before opening any session, observation or watch.
+pending. Call this function before opening any session, observation or watch. The client owns the descriptor, so do not
+read from it or close it.
 
 *lockd_dispatch*() runs pending callbacks without blocking. If there are many, it runs one batch and the descriptor
-stays readable.
+stays readable. Of two threads that call it at once, only one runs callbacks.
 
-Connections, requests and keep-alives are still handled in the background. A slow event loop therefore delays
-notifications but does not cause a lease to expire. *lockd_session_remaining_ms*(3) is always up to date.
+Requests and keep-alives continue in the background, so a slow event loop causes no lease to expire.
 
-Callbacks run outside *lockd_dispatch*() in one case: *lockd_session_close*(3) and *lockd_close*(3) directly run the
-callbacks of the requests that they end.
+*lockd_session_close*(3) and *lockd_close*(3) themselves run the callbacks of the requests that they end.
 
 The requests that one batch of callbacks makes are sent together. Any other asynchronous call sends its request at once.
-If a loop is about to make dozens of such calls, it can enable *lockd_set_batching*() before them and disable it
-afterwards, which saves writes and commits. While batching is enabled, a session's acquires, releases and value changes
-wait for up to 2 ms if they have a callback, and so do the calls for leases by name. Disabling it sends them, and so does
-any other request, such as a blocking call or a session's keep-alive.
+To save writes and commits, enable *lockd_set_batching*() around a burst of such calls. While batching is enabled, a
+session's acquires, releases and value changes wait for up to 2 ms if they have a callback, and so do the calls for
+leases by name. Disabling it sends them, and so does any other request.
 
 *lockd_set_async_timeout*() sets the timeout of the later asynchronous calls that have no argument for one: the opening
 of a session, and its acquires, releases and value changes. For an acquire, the timeout begins at the end of _wait_ms_,
@@ -50,26 +48,11 @@ form. *LOCKD_FOREVER* disables the timeout, and 0 restores the default:
 Both settings apply to all threads of the client, and calls do not nest. The functions never block. They may be called
 from a callback, and without *lockd_poll_fd*().
 
-# RETURN VALUE
-
-The functions return *OK* on success.
-
 # ERRORS
 
 *MISUSE*
-	*lockd_poll_fd*() was first called after a session, observation or watch had been opened. *lockd_dispatch*() was
-	called from a callback or before *lockd_poll_fd*(). An argument is NULL, or _timeout_ms_ is below -1.
-
-*NO_MEMORY*
-	The file descriptor could not be created.
-
-# OWNERSHIP
-
-The client owns the descriptor, and *lockd_close*(3) closes it. Do not read from it or close it.
-
-# THREADS
-
-These functions are thread-safe. If two threads dispatch concurrently, only one of them runs callbacks.
+	*lockd_poll_fd*() was first called too late, or *lockd_dispatch*() was called before it or from a callback. See
+	also CONVENTIONS in *lockd*(3).
 
 # EXAMPLES
 

@@ -28,7 +28,7 @@ enum lockd_status lockd_set_copies(struct lockd_client *client, uint32_t copies,
 # DESCRIPTION
 
 Each lock name hashes permanently to one of 1,024 slots (*LOCKD_SLOTS*). Each slot belongs to one Raft group, and can
-move to another while its locks have holders and waiters. Applications that only use locks do not need these calls.
+move to another while its locks are in use.
 
 *lockd_slot_of*() computes the slot of a name locally. If the text between the first _{_ and the next _}_ is not empty,
 only that text (the hash tag) is hashed.
@@ -36,7 +36,8 @@ only that text (the hash tag) is hashed.
 *lockd_group_of*() returns the group of a name from the handle's copy of the slot map, without a request. It returns 1
 before the first connection, and 0 if an argument is NULL or the handle is unusable.
 
-*lockd_get_layout*() reads the layout from the leader of group 1. Per-group arrays start with group 1.
+*lockd_get_layout*() reads the layout from the leader of group 1. Per-group arrays start with group 1. Only the library
+allocates these structs, and *lockd_layout_free*() frees them.
 
 [[ *Member*
 :< *Meaning*
@@ -75,10 +76,8 @@ Each slot has these members:
 *lockd_grow*() raises the number of groups to _groups_, at most 64 (*LOCKD_GROUPS_MAX*). New groups have no slots, and
 groups cannot be removed. Limits on locks and waiters, and deadlock detection, apply per Raft group.
 
-*lockd_move*() moves _n_ slots to _group_.
-
-*lockd_balance*() distributes busy slots by lock count and load, then uses idle slots to even out the number of slots
-per group.
+*lockd_move*() moves _n_ slots to _group_. *lockd_balance*() distributes busy slots by lock count and load, then uses
+idle slots to even out the number of slots per group.
 
 *lockd_force_move*() and *lockd_force_balance*() do the same, but override *LOCKD_HINDERED_BY_TRANSIT*. Holders can then
 lose their locks.
@@ -87,11 +86,10 @@ lose their locks.
 remaining nodes are standby replicas, which take no part in the group's writes. A group is unavailable while a majority
 of its own voters is down.
 
-These six calls return once the desired layout is committed, and are safe to retry. The cluster then moves the slots,
-one at a time per group. To wait for completion, poll *lockd_get_layout*() until _settled_ is nonzero.
+These six calls need the admin permission. They return once the desired layout is committed, and are safe to retry. The
+cluster then moves the slots, one at a time per group, until _settled_ is nonzero.
 
-The slot's _hindrance_ gives the reason why a move is blocked; later versions may add values. In these cases the move is
-not retried until it is requested again:
+Later versions may add values of _hindrance_. With these, the move must be requested again:
 
 *LOCKD_HINDERED_BY_PROGRAM*
 	A client without multi-group support holds or waits for a lock in the slot.
@@ -110,7 +108,7 @@ not retried until it is requested again:
 	Holders could lose their locks, because the target group's disks are too slow for a slot of this size, or
 	because its leader lags behind the source group.
 
-In these cases _aim_ stays set, and the move continues when the quorum returns:
+With these, _aim_ stays set, and the move continues when the quorum returns:
 
 *LOCKD_HINDERED_BY_QUORUM*
 	The source or the target group has no quorum.
@@ -118,15 +116,12 @@ In these cases _aim_ stays set, and the move continues when the quorum returns:
 *LOCKD_HINDERED_BY_MOVE*
 	The source or the target group has an unfinished move with a group that has no quorum.
 
-# RETURN VALUE
-
-*OK* means that the layout was stored in _ret_, or that the change was committed.
-
 # ERRORS
+
+CONVENTIONS in *lockd*(3) has the common errors.
 
 *INVALID*
 	_group_ does not exist, _groups_ is less than the current number, or _copies_ is out of range.
-	*lockd_last_error*(3) gives the reason.
 
 *UNSETTLED*
 	*lockd_grow*() or *lockd_set_copies*() was called during a membership change.
@@ -135,24 +130,6 @@ In these cases _aim_ stays set, and the move continues when the quorum returns:
 	Too few members respond: *lockd_set_copies*() needs a majority of each group's new voters.
 	Also returned if an affected group has lost its quorum, is being recovered or, for a move, is in its waiting
 	period. See *lockd_recover_group*(3).
-
-*DENIED*
-	The caller lacks the admin permission. See *lockd_set_rule*(3).
-
-*TOO_OLD*
-	The cluster does not support this yet.
-
-*DEADLINE*
-	No response arrived in time. The change may have been committed.
-
-# OWNERSHIP
-
-Free a layout with *lockd_layout_free*(), which ignores NULL. Do not allocate these structs yourself, because later
-versions may append members. *lockd_move*() copies _slots_.
-
-# THREADS
-
-These functions are thread-safe. Do not call the blocking ones from a callback.
 
 # SEE ALSO
 

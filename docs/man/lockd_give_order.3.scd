@@ -24,9 +24,9 @@ enum lockd_status lockd_give_order(struct lockd_client *client, const struct loc
 
 # DESCRIPTION
 
-*lockd_give_order*() performs the admin operation selected by _kind_. Set _size_ to _sizeof(struct lockd_order)_.
+*lockd_give_order*() performs the admin operation selected by _kind_.
 
-## Operations on a grant
+## Operations on a lock
 
 Set _name_ to the lock and _token_ to its fencing token, as returned by *lockd_look*(3). The operation applies only to
 the grant with this token, so a retry never affects a later holder. The holders of a shared lock have one token, so
@@ -49,14 +49,12 @@ the operation applies to all of them. Each holder of a semaphore has its own tok
 	value and has not been recalled, the call succeeds without effect. In that case, and while the lock has no
 	holder, as during a cooldown, _token_ is ignored.
 
-## Operations on a cooldown
-
 *LOCKD_ORDER_WAKE*
-	Ends the cooldown of the lock _name_.
+	Ends the cooldown of the lock, and needs no token.
 
 ## Operations on a session
 
-Set _session_ to the session ID.
+Set _session_ to the session ID. The operation applies in all Raft groups.
 
 *LOCKD_ORDER_EVICT*
 	Blocks renewal, so that the session ends when its lease expires. Its waiting and later acquires fail with
@@ -65,16 +63,15 @@ Set _session_ to the session ID.
 *LOCKD_ORDER_END*
 	Ends the session immediately. Use this only if its client is known to have stopped.
 
-*LOCKD_ORDER_EVICT* and *LOCKD_ORDER_END* apply to the session in all Raft groups, and ignore _name_.
-
 # RETURN VALUE
 
-*OK* means that the operation has been applied, by this call or an earlier one. If the library had to resend the request,
-for example after a leader change, it also returns *OK* when the grant, cooldown or session no longer exists.
-This does not apply to a switchover. If its target has failed in the meantime, a resent request returns *NOT_FOUND* or
-*NOT_HOLDER*, although the holder may have been recalled.
+*OK* means that the operation has been applied, by this call or an earlier one. A resent request also returns *OK* if
+the grant, cooldown or session no longer exists. A resent switchover instead returns *NOT_FOUND* or *NOT_HOLDER* if its
+target has failed, although the holder may have been recalled.
 
 # ERRORS
+
+CONVENTIONS in *lockd*(3) has the common errors.
 
 *NOT_HOLDER*
 	The lock is not held with this token.
@@ -92,25 +89,8 @@ This does not apply to a switchover. If its target has failed in the meantime, a
 	The session does not exist.
 
 *INCOMPLETE*
-	The end of the session is recorded, but some Raft groups have not confirmed it. *lockd_last_error*(3) names them.
-	The session may keep its locks in those groups until they have caught up. Repeat the call to confirm.
-
-*DENIED*
-	The access rules do not allow the operation. See *lockd_set_rule*(3).
-
-*TOO_OLD*
-	The cluster does not support this yet.
-
-*MISUSE*
-	_kind_ is unknown, or a member that it requires is missing.
-
-# OWNERSHIP
-
-The library copies _order_ and its strings.
-
-# THREADS
-
-This function is thread-safe. Do not call it from a callback.
+	The end of the session is recorded, but some Raft groups have not confirmed it. *lockd_last_error*(3) names
+	them. The session may keep its locks in those groups until they have caught up. Repeat the call to confirm.
 
 # SEE ALSO
 

@@ -18,10 +18,10 @@ const char *lockd_condition_name(enum lockd_condition condition);
 
 # DESCRIPTION
 
-These functions evaluate a result of *lockd_nodes*(3), as *lockctl health* does. Groups are numbered from 1, and
-*lockd_node_group*(3) lists the groups after the first.
+These functions evaluate a result of *lockd_nodes*(3), as *lockctl health* does, and do not block. Groups are numbered
+from 1, and *lockd_node_group*(3) lists the groups after the first.
 
-*lockd_group_quorum*() gets the leader's assessment of a group. Set _ret->size_ to the size of the structure first.
+*lockd_group_quorum*() gets the leader's assessment of a group.
 
 _tolerance_
 	How many more voters can fail, or -1 if the group cannot commit. The tolerance of the cluster is the minimum
@@ -41,24 +41,20 @@ _slow_write_ms_
 
 _takeover_
 	For each of _members_, why it does not take over although its priority is higher than the leader's:
-	*LOCKD_TAKEOVER_UNSTEADY* if its replies are repeatedly late or lost, or *LOCKD_TAKEOVER_AVOIDED* if its disk has
-	recently been slow. Otherwise it is *LOCKD_TAKEOVER_UNHINDERED*. Later versions may add values.
+	*LOCKD_TAKEOVER_UNSTEADY* if its replies are repeatedly late or lost, or *LOCKD_TAKEOVER_AVOIDED* if its disk
+	has recently been slow. Otherwise it is *LOCKD_TAKEOVER_UNHINDERED*. Later versions may add values.
 
 _missing_clients_
 	For each of _members_, about how many of the leader's clients are still reconnecting to it after its restart. It
 	is 0 if they are fewer than 128, or if fewer than 128 have arrived in the last 5 s, as with idle clients.
 
-*lockd_group_can_stop*() checks whether the group keeps a quorum without _node_. A voter counts only if its
-_confirmed_ms_ is at most _within_ms_. Nodes take several seconds to notice a failure. To exclude every failure that
-began before some moment, pass the time from that moment to the call of *lockd_nodes*(3), and repeat both calls until
-all groups approve. This takes up to 3 s in a healthy cluster.
+*lockd_group_can_stop*() returns 1 if the group keeps a quorum without _node_, and 0 otherwise or after an error. A
+voter counts only if its _confirmed_ms_ is at most _within_ms_. Nodes take several seconds to notice a failure. To
+exclude every failure that began before some moment, pass the time from that moment to the call of *lockd_nodes*(3), and
+repeat both calls until all groups approve. This takes up to 3 s in a healthy cluster.
 
-*lockd_condition_name*() returns a name such as "disk-stalled". FAILURE TOLERANCE in *lockd*(8) lists the conditions.
-
-# RETURN VALUE
-
-*lockd_group_quorum*() returns *OK* on success. *lockd_group_can_stop*() returns 1 if the quorum remains, and 0
-otherwise or after an error.
+*lockd_condition_name*() returns a static name such as "disk-stalled". FAILURE TOLERANCE in *lockd*(8) lists the
+conditions.
 
 # ERRORS
 
@@ -67,17 +63,6 @@ otherwise or after an error.
 
 *TOO_OLD*
 	The leader has sent no assessment. Upgrade that node.
-
-*MISUSE*
-	A pointer is NULL, _group_ is 0, or _ret->size_ is not set.
-
-# OWNERSHIP
-
-The caller owns _ret_, which contains no pointers. The names are static.
-
-# THREADS
-
-Any thread may call these functions. They do not block.
 
 # SEE ALSO
 

@@ -36,9 +36,8 @@ is unrelated to POSIX signals. These are its values, in ascending order. The sig
 	The program has called *lockd_run_cancel*(3). The lock is still held.
 
 *LOCKD_SIGNAL_LOST*
-	Stop at once. The session has ended, or less than the safety margin of the lease is left: a tenth of the TTL,
-	unless *lockd_run*(3) or *lockd_session_set_margin*(3) was given another margin. This signal comes from a local
-	timer and needs no network.
+	Stop at once. The session has ended, or less than its safety margin is left; see *lockd_session_set_margin*(3).
+	This signal comes from a local timer and needs no network.
 
 *LOCKD_SIGNAL_REVOKED*
 	Stop at once. An operator revoked the lock (*lockctl revoke --now*), and another session may already hold it.
@@ -48,12 +47,13 @@ process was paused or the machine was suspended. Call it before each use of the 
 
 *lockd_hold_wait*() waits up to _timeout_ms_ for a signal. *lockd_hold_wait_lost*() waits only for *LOCKD_SIGNAL_LOST*
 or *LOCKD_SIGNAL_REVOKED*; use it while finishing work after a recall or cancellation. Both return *LOCKD_SIGNAL_NONE*
-after the timeout. They return *LOCKD_SIGNAL_LOST* if another thread releases the hold or closes its session or client
-during the wait. In a callback, they do not wait.
+after the timeout, and *LOCKD_SIGNAL_LOST* if another thread releases the hold or closes its session or client. Several
+threads may wait at once. In a callback, the functions do not wait.
 
 *lockd_hold_fd*() stores in _ret_fd_ a nonblocking *eventfd*(2) for *poll*(2) or *epoll*(7). It becomes readable
 whenever the signal changes. To wait for a further change, read 8 bytes and then call *lockd_hold_signal*(). After a
-suspend, the descriptor and the waits can be one second late.
+suspend, the descriptor and the waits can be one second late. The release of the hold closes the descriptor, so remove
+it from the event loop first.
 
 *lockd_hold_remaining_ms*() returns how long the locks are still guaranteed without a renewal. It returns 0 once they
 are no longer valid, including after a revocation.
@@ -75,24 +75,8 @@ later changes wait for it. After *UNREACHABLE*, it has no effect.
 *NOT_HOLDER*, *SESSION_EXPIRED*
 	The lock whose value should change is no longer held, or is not exclusive.
 
-*TOO_OLD*
-	The cluster does not support changing a value yet.
-
-*NO_MEMORY*
-	The file descriptor could not be created.
-
 *MISUSE*
-	The hold does not include _name_, or _value_ exceeds 4096 bytes or contains invalid UTF-8 or a control
-	character.
-
-# OWNERSHIP
-
-The hold owns the descriptor, which is closed when the hold is released. Remove it from the event loop before that.
-
-# THREADS
-
-These functions are thread-safe, and several threads may wait for one hold. Do not start a call after the hold's release
-has begun. The waits are cancellation points.
+	The hold does not include _name_. See also CONVENTIONS in *lockd*(3).
 
 # SEE ALSO
 

@@ -60,38 +60,19 @@ of its last event.
 If the election moves to another Raft group, later events use that group's revisions. A gap is reported unless the
 election's leader and its value are unchanged.
 
-*lockd_observe_with*() also reports access errors. Set _size_ to _sizeof(struct lockd_observer)_. If the access rules
-hide the election, at the start or later, the library calls _on_refused_ with *DENIED* and delivers no more events. This
-does not reveal whether the election exists. *lockd_last_error*(3) names the client's principal. Without _on_refused_,
-the library silently retries until access is allowed.
+*lockd_observe_with*() also reports access errors. If the access rules hide the election, at the start or later, the
+library calls _on_refused_ with *DENIED* and delivers no more events. This does not reveal whether the election exists.
+*lockd_last_error*(3) names the client's principal. Without _on_refused_, the library silently retries until access is
+allowed.
 
 A Raft group serves 65,536 observers, and up to 8,192 more for principals that have few. If there is no room for a new
 observation, _on_refused_ receives *LIMIT*. An observation that has started retries every 1 to 2 seconds instead.
 
-*lockd_observe_stop*() ends an observation. No callback runs after it returns.
+*lockd_observe_stop*() ends an observation. No callback runs after it returns. Do not call it from the observation's own
+callback.
 
-# RETURN VALUE
-
-On *OK*, the observation is stored in _ret_. On error, _ret_ is unchanged. An unreachable cluster is not an error: the
-observation starts when the client connects.
-
-# ERRORS
-
-*MISUSE*
-	_election_, _on_event_ or _size_ is missing.
-
-*NO_MEMORY*, *FORKED*
-	See *lockd*(3).
-
-# OWNERSHIP
-
-The observation is valid until *lockd_observe_stop*() or *lockd_close*(3). *lockd_observe_stop*() ignores NULL. An event
-and its strings are valid only during the callback.
-
-# THREADS
-
-These functions are thread-safe. The callbacks run on a library thread. They must not block or stop their own
-observation.
+An unreachable cluster is not an error: the observation starts when the client connects. CONVENTIONS in *lockd*(3) has
+the common errors.
 
 # SEE ALSO
 

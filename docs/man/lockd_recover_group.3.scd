@@ -23,10 +23,9 @@ the group expire; see *cluster recover* in *lockctl-cluster*(1). Repeating the c
 *lockd_resume_grants*() ends the waiting period of _group_, or of all groups if _group_ is 0. It also applies to a
 recovery that is still running, but not to a later one. See WAITING PERIOD in *lockd*(8) for the risk.
 
-Both functions block until the cluster has recorded the request, and require the admin permission.
+Both functions block until the leader of group 1 has recorded the request, and require the admin permission.
 
 *lockd_node_recovery*() gets one node's view of a group from a result of *lockd_nodes*(3). Prefer the row of the leader.
-Set _ret->size_ to the size of the structure first.
 
 _running_
 	Nonzero while the group is being recovered. Otherwise the group is in its waiting period.
@@ -38,11 +37,9 @@ _blocked_by_
 	Another group without a quorum, or 0. A slot was moving between the two groups, so the recovery continues only
 	when that group has a quorum or is being recovered too. Only the leader reports this field.
 
-# RETURN VALUE
-
-*OK* on success.
-
 # ERRORS
+
+CONVENTIONS in *lockd*(3) has the common errors.
 
 *INVALID*
 	The group does not exist, or *lockd_recover_group*() was called for a group that has a quorum.
@@ -50,28 +47,8 @@ _blocked_by_
 *LIMIT*
 	The group has had 100 recovery attempts.
 
-*DENIED*
-	The caller lacks the admin permission.
-
-*TOO_OLD*
-	The cluster does not support this yet.
-
-*DEADLINE*, *UNREACHABLE*
-	The leader of group 1 did not answer. After *DEADLINE*, the request may have been recorded.
-
 *NOT_FOUND*
 	From *lockd_node_recovery*(): the group is neither being recovered nor in its waiting period.
-
-*MISUSE*
-	A pointer is NULL, or the row does not exist.
-
-# OWNERSHIP
-
-The caller owns _ret_, which contains no pointers.
-
-# THREADS
-
-Any thread may call these functions. The two blocking functions must not be called from a callback.
 
 # SEE ALSO
 

@@ -67,76 +67,59 @@ the maximum wait, or *LOCKD_TRY* or *LOCKD_FOREVER*. The call keeps its place in
 the cluster keeps its session. If the cluster does not respond, the call ends one second after _wait_ms_, but no sooner
 than 3 s after it began.
 
-*lockd_lead*() does the same in a loop, and waits without a limit. It campaigns again whenever _fn_ has stopped because
-of a recall or the loss of the lock. *lockd*(3) has an example of each call.
+*lockd_lead*() does the same in a loop, and waits without a limit. It campaigns again after a recall or the loss of the
+lock. *lockd*(3) has an example of each call.
 
-*lockd_run_async*() and *lockd_lead_async*() do the same for a program with an event loop; see *Asynchronous calls*.
-All four calls manage their own sessions, so they work again after any outage; see *Sessions*.
+All these calls manage their own sessions, so they work again after any outage.
 
-_options_ may be NULL. Otherwise set _size_ to _sizeof(struct lockd_run_options)_. The other members may be 0, which
-selects one exclusive lock.
+_options_ may be NULL, which selects one exclusive lock.
 
 _value_
 	Text that other clients can read while the lock is held, such as the leader's address.
 
-_label_, _ttl_ms_
-	As for *lockd_session_open*(3). The default TTL is 10 s.
-
-_margin_ms_
-	The safety margin: *LOCKD_SIGNAL_LOST* fires when this much of the lease is left. Set it to the time that _fn_
-	needs to stop. The default is a tenth of the TTL, and the maximum is half of it. A greater margin lets a shorter
-	outage cost the lock.
-
-_canceller_
-	See *Cancellation*.
+_label_, _ttl_ms_, _margin_ms_
+	As for *lockd_session_open*(3) and *lockd_session_set_margin*(3). By default, the TTL is 10 s and the safety
+	margin a tenth of it. Set the margin to the time that _fn_ needs to stop.
 
 _more_names_, _n_more_names_
 	Up to 63 further locks, which the call acquires in sorted order, all or none. The other options apply to every
 	lock, and the signal fires if any is lost.
 
 _flags_
-	*LOCKD_SHARED* acquires in shared mode, like a read lock. Nested blocking calls for one shared lock or semaphore
-	can deadlock, so each client warns about them once on standard error. *LOCKD_UNLESS_COOLDOWN* returns *COOLDOWN*
-	instead of waiting for a cooldown to end. No other flag is valid.
+	*LOCKD_SHARED* and *LOCKD_UNLESS_COOLDOWN*, as in *lockd_acquire_with*(3). Nested blocking calls for one shared
+	lock or semaphore can deadlock, so each client warns about them once on standard error.
 
 _permits_, _of_
-	Acquires _permits_ permits of a semaphore of size _of_. With *lockd_lead*(), several candidates then lead at once.
-	If the holders use another size, *lockd_last_error*(3) names both sizes after a blocking call has returned *HELD* or
-	*WAIT_EXPIRED*.
-
-_once_per_ms_
-	See *Once per period*.
+	Acquires _permits_ permits of a semaphore of size _of_. With *lockd_lead*(), several candidates then lead at
+	once.
 
 _lock_delay_ms_
-	The locks stay unavailable for this time if the lease expires. It must be shorter than 31 days.
+	The locks stay unavailable for this time if the lease expires.
 
 _max_hold_ms_
-	*LOCKD_SIGNAL_RECALLED* fires when all locks have been held for this time. It must be shorter than 31 days.
+	*LOCKD_SIGNAL_RECALLED* fires when all locks have been held for this time.
 
 _timeout_ms_, _release_timeout_ms_
 	How long the cluster may take to open the first session, to answer a try, and to confirm the release or the end
-	of the wait. _timeout_ms_ replaces the limits of 1, 3 and 5 s on this page, and _release_timeout_ms_ only that of
-	the release. A longer _wait_ms_ still outlasts outages.
+	of the wait. _timeout_ms_ replaces the limits of 1, 3 and 5 s on this page, and _release_timeout_ms_ only that
+	of the release. A longer _wait_ms_ still outlasts outages.
 
 _progress_
 	If nonzero, an asynchronous call reports three more events, and writes nothing to standard error.
 
 ## The function
 
-_fn_ may block and call the library. It uses _hold_ as described in *lockd_hold_wait*(3): it passes the fencing token to
-the protected resource, and returns when the hold's signal fires. The lease is renewed until _fn_ has returned, also
-after a signal. A lost lock is never reacquired while _fn_ runs.
+_fn_ may block and call the library. It uses _hold_ as described in *lockd_hold_wait*(3), and returns when the signal
+fires. The lease is renewed until _fn_ has returned, also after a signal. A lost lock is never reacquired while _fn_
+runs.
 
 _fn_ returns 0 on success. Use negative numbers for its own errors, because positive ones are values of
 _enum lockd_status_. It must not release the hold or use it after returning, and must not leave by *longjmp*(3).
 
-A C++ exception counts as a failure of _fn_, and ends either call; see C++ EXCEPTIONS in *lockd*(3).
-
 ## Asynchronous calls
 
-These calls return at once, and store a handle in \*_ret_ unless _ret_ is NULL. Unless they return *OK*, _fn_ is never
-called. _fn_ is a callback, so it must not block; see *lockd_dispatch*(3). A slow callback delays no renewal. It receives
-these values of _kind_:
+*lockd_run_async*() and *lockd_lead_async*() serve a program with an event loop. They store a handle in \*_ret_ unless
+_ret_ is NULL. If they return *OK*, the callback _fn_ receives these values of _kind_:
 
 *LOCKD_RUN_GRANTED*
 	Start the work. A grant that is lost, revoked or cancelled before this callback is not reported. Events can be
@@ -163,18 +146,19 @@ these values of _kind_:
 *LOCKD_RUN_SESSION_STATE*
 	With _progress_: the state of _session_ has changed, or its lease has run out.
 
-The lock stays held until the program says that its work has stopped. *lockd_run_end*() does that, and does not block.
-Any thread or callback may call it, with one of these values of _how_:
+The lock stays held until the program calls *lockd_run_end*(), from any thread or callback. It does not block, and takes
+one of these values of _how_:
 
 *LOCKD_END_DONE*
-	Releases the lock and ends the call. A nonzero _cooldown_ms_ starts a cooldown, in place of that of _once_per_ms_.
+	Releases the lock and ends the call. A nonzero _cooldown_ms_ starts a cooldown, in place of that of
+	_once_per_ms_.
 
 *LOCKD_END_AGAIN*
 	The same, but *lockd_lead_async*() campaigns again unless it was cancelled.
 
 *LOCKD_END_CANCEL*
-	Acts like *lockd_run_cancel*() on this call. It never releases a lock that the program has received, so it is safe
-	while another thread receives the grant.
+	Acts like *lockd_run_cancel*() on this call. It never releases a lock that the program has received, so it is
+	safe while another thread receives the grant.
 
 *LOCKD_END_ABANDON*
 	The same, but the call awaits no confirmation from the cluster, so it does not delay *lockd_close*(3).
@@ -188,42 +172,39 @@ If several hosts schedule the same job, _once_per_ms_ lets only one of them run 
 *lockctl lock --try --once-per*. It requires *lockd_run*() with *LOCKD_TRY*, and excludes *LOCKD_SHARED* and _of_.
 
 The call skips _fn_ and returns *HELD* or *COOLDOWN* if a lock is unavailable. After _fn_ has run, the locks have a
-cooldown for the rest of the period, which must be shorter than 31 days. "Once per period" in _LANGUAGES.md_ explains
-how to choose the period, and what follows a crash or an outage.
+cooldown for the rest of the period. "Once per period" in _LANGUAGES.md_ explains how to choose the period, and what
+follows a crash or an outage.
 
 To let another host retry a failed job, _fn_ passes *LOCKD_RELEASE_NO_COOLDOWN* to *lockd_hold_set_release_mode*(3). A
 lease that is lost after that starts no lock-delay either.
 
 ## Cancellation
 
-A _struct lockd_canceller_ starts as zero, for example as a static variable, and needs no destruction. Any number of
-calls on any clients can share one. *lockd_run_cancel*() cancels all of them, including those that begin later. It does
-not block and is async-signal-safe.
+The _canceller_ starts as zero, needs no destruction, and must outlive its calls. Any number of calls on any clients can
+share one. *lockd_run_cancel*() cancels all of them, including those that begin later. The first use of a canceller
+opens one file descriptor for the rest of the process's life.
 
 A waiting call leaves the queue and returns *CANCELLED*. In an outage it returns after one second, and the withdrawal
 continues in the background. A running _fn_ gets *LOCKD_SIGNAL_CANCELLED*, and keeps the lock until it returns.
 
-If the thread is cancelled or calls *pthread_exit*(3), the call also leaves the queue or releases the lock. With glibc,
-this requires unwind tables for _fn_ and the code that it calls, which are the default on x86-64 and arm64.
+With glibc, the release after thread cancellation or *pthread_exit*(3) requires unwind tables for _fn_ and the code that
+it calls. They are the default on x86-64 and arm64.
 
 ## Sessions
 
 A session serves one call at a time, so revoking a lock affects no other call. To save two requests per call, a loop of
-*lockd_run*() with the same _ttl_ms_ and _label_ reuses each session for up to 2 s. In that time, *lockctl session end*
-can affect a later call than the one that the operator saw, so a call that has only just begun queues again.
+*lockd_run*() with the same _ttl_ms_ and _label_ reuses each session for up to 2 s. *lockctl session end* can therefore
+affect a later call than the operator saw; one that has only just begun queues again.
 
-A client keeps at most 1024 idle sessions, each for at most 3 s, and *lockd_close*(3) closes them. They hold no locks, but
-appear in listings and count towards the _sessions_ limit of an access rule. If that limit refuses a session to these
-calls or to *lockd_session_open*(3), the client closes its idle sessions and tries again. If the process exits without
-*lockd_close*(), they expire after their TTL.
+A client keeps at most 1024 idle sessions, each for at most 3 s, and *lockd_close*(3) closes them. They appear in
+listings and count towards the _sessions_ limit of an access rule. If that limit refuses a session, the client closes
+its idle sessions and tries again.
 
 # RETURN VALUE
 
 *lockd_run*() returns the result of _fn_ if that is nonzero. Otherwise it returns *OK*, or an error if the lock was lost
 before _fn_ returned. A recall or a cancellation alone is no error. Neither is a release that the cluster has not
-confirmed after 5 s: it continues in the background, and at worst the lease expires. If _fn_ selects
-*LOCKD_RELEASE_NOWAIT*, the call does not wait for the release at all. The call always waits for the cooldown of
-_once_per_ms_, and reports an unconfirmed one.
+confirmed after 5 s: it continues in the background, and at worst the lease expires.
 
 *lockd_lead*() campaigns again if _fn_ returns 0, *CANCELLED*, *NOT_HOLDER* or *SESSION_EXPIRED* after a signal, or
 returns *CANCELLED* if its canceller was cancelled. In every other case it returns like *lockd_run*().
@@ -231,12 +212,8 @@ returns *CANCELLED* if its canceller was cancelled. In every other case it retur
 # ERRORS
 
 When a lock is lost or revoked, *lockd_last_error*(3) gives its name and one of the causes of
-*lockd_session_last_error*(3). Read it after the call, or in _fn_ after the signal. All
-threads of a client share this text. If _fn_ returns nonzero after a recall, the cause is "the lock was recalled".
-
-A call that continues after a loss writes that text to standard error, once for each loss. This applies to a lost
-leadership, a grant that is lost before _fn_ starts, and a lost place in the queue. The line names the first lock. It is
-dropped if standard error has no reader or stays blocked for 100 ms.
+*lockd_session_last_error*(3). A call that continues after a loss writes that text to standard error, unless the write
+blocks for 100 ms.
 
 These errors mean that _fn_ has run:
 
@@ -250,8 +227,8 @@ These errors mean that _fn_ has run:
 	The cluster has not confirmed the cooldown of _once_per_ms_ within 5 s or the rest of the lease. The release
 	continues in the background while the client is open. If the session expires first, the job can run again.
 
-The following mean that _fn_ has not run. After a connection failure or a rejected request, *lockd_last_error*(3) gives
-details. An expired wait or a cancellation leaves its text unchanged, except for the sizes of a semaphore.
+The following mean that _fn_ has not run. So do the other errors under CONVENTIONS in *lockd*(3), except *CLOSED* and
+*FORKED*.
 
 *HELD*, *WAIT_EXPIRED*
 	The lock was not granted at once (*LOCKD_TRY*) or within _wait_ms_.
@@ -265,40 +242,32 @@ details. An expired wait or a cancellation leaves its text unchanged, except for
 
 *UNREACHABLE*, *DISK_FULL*
 	The cluster did not respond within a limited wait. *UNREACHABLE* also ends an unlimited wait if the TLS files
-	are missing or cannot be loaded, if the client trusts no node, or if *lockd_is_rejected*(3) returns 1.
+	are unusable, if the client trusts no node, or if *lockd_is_rejected*(3) returns 1.
 
 *WRONG_CLUSTER*
-	The cluster was replaced, and the program must open a new client; see *lockd_is_replaced*(3). Or the local node is
-	not in the cluster of _lockctl.conf_; see *lockd_open*(3).
+	The cluster was replaced, or the local node is not in the cluster of _lockctl.conf_; see *lockd_open*(3).
 
 *LIMIT*, *NO_MEMORY*
-	A resource is exhausted; *lockd_last_error*(3) names a limit. *lockd_lead*() retries instead, once it has started.
+	A resource is exhausted. *lockd_lead*() retries instead, once it has started.
 
-*DENIED*, *INVALID*, *TOO_OLD*
-	The access rules forbid the request, _ttl_ms_ is out of range, or a node is too old.
+*INVALID*
+	_ttl_ms_ is out of range.
 
 *MISUSE*
-	An argument is missing or invalid, a name is given twice, _margin_ms_ exceeds half of the TTL, _permits_ is not
-	between 1 and _of_, or a blocking call came from a callback. Also returned for *LOCKD_SHARED* with _of_, for _once_per_ms_
-	with either of them or with a wait, and for an option of a later version of the library.
-
-*CLOSED* and *FORKED* can occur before or after _fn_; see *lockd*(3).
+	The options conflict, or belong to a later version of the library.
 
 # OWNERSHIP
 
-A blocking call borrows _name_ and the contents of _options_, and an asynchronous one copies them. The canceller must stay
-valid until the call has ended. Its first use opens one file descriptor for the rest of the process's life.
-
-The handle of an asynchronous call is freed when the callback for *LOCKD_RUN_ENDED* returns. _hold_ and _session_ are
-valid from the grant until the program ends the hold or closes the client, and during each callback that receives them.
-The program may query the session and change its margin and values, but must not close it or acquire locks in it.
+A blocking call borrows _name_ and the contents of _options_. The handle of an asynchronous call is freed when the
+callback for *LOCKD_RUN_ENDED* returns. _hold_ and _session_ are valid from the grant until the program ends the hold or
+closes the client, and during each callback that receives them. The program may query the session and change its margin
+and values, but must not close it or acquire locks in it.
 
 # THREADS
 
-Any number of threads may run these calls on one client. The blocking calls need no *lockd_dispatch*(3).
-
-Cancel the blocking calls and wait for them before *lockd_close*(3). Otherwise *lockd_close*() fires *LOCKD_SIGNAL_LOST*,
-waits for _fn_ to return and leaves the lock to expire. Inside _fn_, it does nothing.
+The blocking calls need no *lockd_dispatch*(3). Cancel them and wait for them before *lockd_close*(3). Otherwise
+*lockd_close*() fires *LOCKD_SIGNAL_LOST*, waits for _fn_ to return and leaves the lock to expire. Inside _fn_, it does
+nothing.
 
 *lockd_close*() ends the asynchronous calls and delivers their last events. It waits up to 3 s for releases that have
 begun, and waiters leave the queue with *CLOSED*. A holder gets *LOCKD_SIGNAL_LOST* and then *CLOSED*, and its lock is

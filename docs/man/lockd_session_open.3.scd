@@ -46,8 +46,8 @@ uint32_t lockd_session_ttl_ms(struct lockd_session *session);
 
 # DESCRIPTION
 
-*lockd_session_open*() opens a session. The library renews the session's lease with keep-alives until the session is
-closed. _options_ may be NULL.
+*lockd_session_open*() opens a session, whose lease the library renews with keep-alives until it is closed. _options_
+may be NULL.
 
 _ttl_ms_
 	The session expires if the cluster receives no keep-alive for this time. The range is 3000 to 86400000, but
@@ -57,14 +57,13 @@ _label_
 	An optional description, shown in session and lock listings.
 
 _on_state_
-	An optional callback for state changes. It receives _user_ as its first argument.
+	An optional callback for state changes.
 
 *lockd_session_open_for*() is for gateways. Unless _host_ is NULL, listings show the session with that host and without
 a process ID.
 
-*lockd_session_open_async*() returns immediately. If it returns *OK*, _done_ is called exactly once, with the session or
-an error. By default, the library keeps retrying while the cluster is unreachable; see *lockd_set_async_timeout*(3).
-_done_ may start asynchronous acquires. _on_state_ is not called until _done_ has returned.
+By default, *lockd_session_open_async*() keeps retrying while the cluster is unreachable; see
+*lockd_set_async_timeout*(3). _on_state_ is not called until _done_ has returned.
 
 *lockd_session_close*() releases the session's locks and cancels its waiting acquires in one request. Pending calls
 return *CLOSED*. Whatever the result, the handle is freed and keep-alives and callbacks stop. The call never blocks past
@@ -75,8 +74,7 @@ the end of the lease. If the cluster has not confirmed the close, the library re
 is not renewed. Its other locks stay held until they are released or the lease ends, even after *lockd_session_close*().
 
 *lockd_session_remaining_ms*() returns how long the lease is still guaranteed. The lease starts when the last
-acknowledged keep-alive was sent, and is shortened to allow for clock drift. Check it after every blocking operation,
-and stop using the locks when it is 0.
+acknowledged keep-alive was sent. Stop using the locks when the result is 0.
 
 *lockd_session_set_margin*() declares the safety margin: the program stops its work when _margin_ms_ of the lease
 remain. *LOCKD_SIGNAL_LOST* fires then (see *lockd_hold_wait*(3)), and the library does not delay a reconnection
@@ -84,13 +82,10 @@ beyond it. The maximum is half of the TTL, and 0 restores the default of a tenth
 disturbance stop the holder. If a program reads the remaining time without declaring a margin, the library reconnects as
 early as for the maximum. With thousands of such programs, that can overload the leader after a network outage.
 
-*lockd_session_last_error*() describes why the session has expired, or else why its renewal is or last was overdue: "no
-quorum", "no connection to the leader", "no connection to any node", "this process did not run for 4.2 s" or "the
-cluster ended the grant early". The current problems of the nodes follow the first three. The result is truncated to _n_
-bytes and always NUL-terminated. It is empty if every renewal was on time. TROUBLESHOOTING.md explains the causes.
+*lockd_session_last_error*() describes why the session has expired, or else why its renewal is or last was overdue, such
+as "no quorum". It fills _text_ like *lockd_last_error*(3). _TROUBLESHOOTING.md_ explains the causes.
 
 *lockd_session_id*() returns the ID shown by *lockctl session ls*, in the form "epoch.group.opened".
-
 *lockd_session_ttl_ms*() returns the TTL with which the session was opened.
 
 # STATES
@@ -107,14 +102,13 @@ bytes and always NUL-terminated. It is empty if every renewal was on time. TROUB
 
 *LOCKD_EXPIRED*
 	The lease has run out by the client's clock, or the session was ended or abandoned. This state is final, and the
-	library cancels waiting acquires. Stop using the locks, then release them or close the session. Otherwise they
-	stay unavailable until the session also expires in the cluster.
+	library cancels waiting acquires. Stop using the locks, then release them or close the session, so that they
+	become free sooner.
 
 # SEVERAL GROUPS
 
-A cluster with several Raft groups partitions locks by name. A session then consists of sub-sessions: one in group 1,
-and one in each other group where it has requested a lock. They share the ID that *lockd_session_id*()
-returns, and count as one session in listings and limits.
+With several Raft groups, a session consists of sub-sessions: one in group 1, and one in each other group where it has
+requested a lock. They share its ID, and count as one session in listings and limits.
 
 Each sub-session has its own lease, which covers the locks in its group. The library combines them as follows, where
 _active_ means the first sub-session and any that has been granted a lock:
@@ -123,60 +117,24 @@ _active_ means the first sub-session and any that has been granted a lock:
 - The session is in jeopardy if any active sub-session is.
 - The session expires if an active or waiting sub-session ends. Stop using all of the session's locks. Locks in other
   groups stay held until they are released, the session is closed or their leases end.
-- Any other sub-session that ends is reopened transparently when needed.
+- Any other sub-session that ends is reopened when needed.
 - If a sub-session cannot be opened for one TTL because its group has no leader, requests for that group fail with
   *UNREACHABLE*. The session remains valid.
 
-A lock can move to another group while it is in use. It keeps its holder, fencing token and queue. A move has these
-effects:
-
-- Timers continue with their remaining time.
-- Revisions from before and after the move are not comparable. Fencing tokens are.
-- The session expires if the library expects locks in the moved slot and finds none of them in the new group. This
-  can happen if an operator revoked them and the library did not learn of it before the move: the notification was
-  delayed, or the locks came from *lockd_acquire*(3) and the session does not track recalls (see *Recalls* there).
-
-# RETURN VALUE
-
-*lockd_session_open*() returns *OK* and stores the session in _ret_. On error, _ret_ is unchanged.
-*lockd_session_close*() returns *OK* if the cluster confirmed the close. *lockd_session_set_margin*() returns *OK* or
-an error. The accessors cannot fail.
+A lock can move to another group while it is in use. It keeps its holder, fencing token, queue and timers, but revisions
+from before and after the move are not comparable. The session expires if none of its locks in the slot arrives, for
+example after a revocation that the library has not learned of.
 
 # ERRORS
+
+CONVENTIONS in *lockd*(3) has the common errors. A timed-out open needs no clean-up: if the session was created, it
+expires after its TTL.
 
 *INVALID*
 	_ttl_ms_ is out of range.
 
-*MISUSE*
-	An argument is missing, _margin_ms_ exceeds half of the TTL, or _label_ exceeds 256 bytes or contains invalid UTF-8
-	or a control character.
-
-*LIMIT*
-	A session limit has been reached, or the client has 65536 pending requests.
-
-*DEADLINE*
-	No response arrived in time. A timed-out open needs no clean-up: if the session was created, it expires after
-	its TTL.
-
-*UNREACHABLE*, *DISK_FULL*
-	The request could not be sent before the timeout (see *lockd_acquire_with*(3)). An open had no effect. A close
-	is retried in the background.
-
 *SESSION_EXPIRED*
 	The session expired before or during *lockd_session_close*().
-
-*CLOSED*, *NO_MEMORY*, *FORKED*
-	See *lockd*(3).
-
-# OWNERSHIP
-
-The options are copied. The session and its ID string are valid until *lockd_session_close*() or *lockd_close*(3).
-*lockd_session_close*() ignores NULL.
-
-# THREADS
-
-These functions are thread-safe. Do not call the blocking ones from a callback. _on_state_ and _done_ run on a library
-thread and must not block.
 
 # SEE ALSO
 

@@ -34,8 +34,7 @@ void lockd_decision_free(struct lockd_decision *access);
 An access rule grants permissions to a principal for all locks whose names start with a prefix. _ACCESS.md_ in
 _share/doc/lockd_ explains how rules combine.
 
-*lockd_set_rule*() adds a rule, or replaces the one with the same prefix and principal. Set _size_ to _sizeof(struct
-lockd_rule)_.
+*lockd_set_rule*() adds a rule, or replaces the one with the same prefix and principal.
 
 _prefix_
 	The name prefix. NULL or "" matches all names.
@@ -50,7 +49,7 @@ _rights_
 	prefix, *LOCKD_MAY_ADMINISTER* also covers membership, backups and other clients' sessions.
 
 	Add *LOCKD_RULE_RECURSIVE* to make the rule apply also where a longer prefix has rules, and *LOCKD_RULE_LOG* to
-	have all grants under the prefix logged. Rules that the library returns can have these flags too.
+	have all grants under the prefix logged.
 
 _sessions_, _locks_, _waiters_
 	The maximum that each matching principal may have at one time; 0 sets no limit. These require an empty prefix.
@@ -61,19 +60,17 @@ _hold_ms_
 
 *lockd_remove_rule*() removes a rule. The last rule cannot be removed.
 
-With several Raft groups, both calls return *OK* only when every group has the change.
+Both calls return *OK* only when every Raft group has the change, so it applies to every later request.
 
 *lockd_get_rules*() returns the rules that apply to the caller and the rules that the caller may change.
 
 *lockd_get_decision*() returns the effective permissions of _principal_ for the lock _name_, and the rules that
-determine them. A NULL _principal_ means the caller.
-
-# RETURN VALUE
-
-*OK* means that the change applies to every later request. Each node enforces it as soon as it has applied the log
-entry.
+determine them. A NULL _principal_ means the caller. Free the results with *lockd_rules_free*() and
+*lockd_decision_free*().
 
 # ERRORS
+
+CONVENTIONS in *lockd*(3) has the common errors.
 
 *DENIED*
 	The caller lacks the admin permission on this prefix or a shorter one. *lockd_last_error*(3) names the caller's
@@ -96,17 +93,6 @@ entry.
 
 *TOO_OLD*
 	The rule has a flag, and some node runs release 0.9.0. Upgrade all nodes.
-
-*MISUSE*
-	An argument is missing or out of range.
-
-# OWNERSHIP
-
-Arguments are copied. Free results, including their strings, with *lockd_rules_free*() or *lockd_decision_free*().
-
-# THREADS
-
-These functions are thread-safe. Do not call the blocking ones from a callback.
 
 # SEE ALSO
 

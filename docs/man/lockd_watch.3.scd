@@ -30,7 +30,7 @@ _prefix_. The watch continues across leader changes. The events of one lock arri
 another Raft group. Events of different locks are ordered only within a group.
 
 To continue an earlier watch, even in another process, pass the _resume_ cursor of its last event. If _resume_ is NULL,
-every event that occurs after *lockd_watch*() returns is delivered or reported as a gap; see *Start of a watch*.
+every event after *lockd_watch*() returns is delivered or reported as a gap.
 
 *LOCKD_NEWS_GRANTED*
 	A session acquired the lock. A downgrade to a shared lock is reported as *LOCKD_NEWS_RELEASED* with the old
@@ -49,7 +49,7 @@ every event that occurs after *lockd_watch*() returns is delivered or reported a
 	The holder was asked to release the lock.
 
 *LOCKD_NEWS_RESTING*, *LOCKD_NEWS_WOKEN*
-	A cooldown started or ended, respectively.
+	A cooldown started or ended.
 
 *LOCKD_NEWS_GAP*
 	Events were missed, because the cluster keeps only a limited history. Read the current state with
@@ -62,21 +62,21 @@ _cause_ explains a recall or the end of a grant, with one of the words listed un
 empty. _revoked_ is nonzero if the cause is a revocation. _time_ms_ is this host's Unix time less _age_ms_. For an event
 that the node replayed from its log or received late, _age_is_minimum_ is nonzero, and the event may be older.
 
-*lockd_watch_stop*() ends a watch. No callback runs after it returns.
+*lockd_watch_stop*() ends a watch. No callback runs after it returns. Do not call it from the watch's own callback.
 
 ## Start of a watch
 
-A watch starts when every Raft group has confirmed it. Without a cursor, *lockd_watch*() waits up to 2 seconds for the
-start. It does not wait in a callback or after *lockd_poll_fd*(3). If the call returns before the start, the watch
-reports *LOCKD_NEWS_GAP* when it starts.
+A watch starts when every Raft group has confirmed it, so an unreachable cluster is not an error. Its callbacks can run
+before the call that creates it returns. Without a cursor, *lockd_watch*() waits up to 2 seconds for the start. It does
+not wait in a callback or after *lockd_poll_fd*(3). If the call returns before the start, the watch reports
+*LOCKD_NEWS_GAP* when it starts.
 
-*lockd_watch_with*() never waits, which suits event loops. Set _size_ to *sizeof(struct lockd_watch_options)*. The
-members _prefix_, _resume_, _on_news_ and _user_ are the arguments of *lockd_watch*(). The others may be 0:
+*lockd_watch_with*() never waits, which suits event loops. Its options are the arguments of *lockd_watch*() and these:
 
 _on_start_
-	A _lockd_start_fn_ that is called once, at the start. Every later event is delivered or reported as a gap.
-	The callback receives a cursor, with which a program can resume even if it has received no event. Events
-	from the groups that confirmed first can arrive earlier; a watch that resumes from one of those reports a gap.
+	A _lockd_start_fn_ that is called once, at the start. Every later event is delivered or reported as a gap. It
+	receives a cursor, so a program can resume before its first event. Events from the groups that confirmed first
+	can arrive earlier; a watch that resumes from one of those reports a gap.
 
 _late_ms_
 	If a watch without a cursor takes at least this long to start, it reports a gap before _on_start_ is called. A
@@ -90,40 +90,19 @@ A cluster serves 1,024 watches, and up to 128 more for principals that have few.
 *LIMIT* nor call _on_refused_, the watch retries every 1 to 2 seconds. So does a watch that has started, if it finds no
 room after a reconnect or a leader change. *lockd_last_error*(3) then names the limit.
 
-A watch that resumes from the cursor *LOCKD_RESUME_UNKNOWN* begins with a gap for each group. Use that cursor to record
-a watch that was stopped before it started.
+To resume a watch that never started, use the cursor *LOCKD_RESUME_UNKNOWN*, which begins with a gap for each group.
 
 ## History
 
 *lockd_get_history*() returns up to _max_ recent events of one lock, newest first; 0 returns all retained events. The
 history comes from the leader's memory. It includes the events from before a slot move if that node still has them from
-the previous group. _incomplete_ is nonzero if the node may lack older events.
-
-# RETURN VALUE
-
-On *OK*, the result is stored in _ret_. On any error but *LIMIT*, _ret_ is unchanged. For a watch, an unreachable
-cluster is not an error: the watch starts when the client connects.
+the previous group. _incomplete_ is nonzero if the node may lack older events. Free the result with
+*lockd_history_free*().
 
 # ERRORS
 
 *LIMIT*
-	The cluster has too many watches. _ret_ is set to NULL.
-
-*TOO_OLD*
-	The cluster does not support this yet.
-
-*MISUSE*
-	_prefix_, _resume_ or the callback is invalid.
-
-# OWNERSHIP
-
-Free results with *lockd_history_free*(), which ignores NULL. An event passed to _on_news_, and
-its strings, are valid only during the callback.
-
-# THREADS
-
-These functions are thread-safe. Do not call the blocking ones from a callback. _on_news_ and _on_start_ run on a
-library thread, possibly before the call that creates the watch returns. They must not block or stop their own watch.
+	The cluster has too many watches, and _ret_ is set to NULL. See also CONVENTIONS in *lockd*(3).
 
 # SEE ALSO
 

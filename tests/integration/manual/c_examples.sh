@@ -25,7 +25,8 @@ compile() {
 	expect_exit 0 cc -Wall -Wextra -Werror ${sanitize:+"-fsanitize=$sanitize"} "$1.c" -o "$1" "${flags[@]}" -Wl,-rpath,"$lib"
 }
 fences=$(awk '/^# / {section = $0} /^[ \t]*```/ && section != "# SYNOPSIS"' "$source"/docs/man/*.3.scd | wc -l)
-[ "$fences" -eq 10 ] || fail "the man pages of the library have an example that this test does not run"
+# packaging/archive_debian.sh and minimal_client_build.sh run the three blocks under LINKING in lockd(3).
+[ "$fences" -eq 16 ] || fail "the man pages of the library have an example that this test does not run"
 
 compile fence <<end
 #include <lockd/fence.h>

@@ -65,7 +65,7 @@ main_pids() { for i in 1 2 3; do here $i systemctl show --value --property MainP
 
 touch "$out"
 "$source/tests/integration/manual/procedures.py" extract "$work/shared/blocks" \
-	"$source"/docs/{INSTALL,SETUP,OPERATIONS,recipes/singleton}.md
+	"$source"/docs/{INSTALL,SETUP,OPERATIONS,recipes/singleton}.md "$source/docs/man/lockd.3.scd"
 cp "$source"/{examples/lock.c,tests/integration/library/exceptions.cpp,tests/integration/packaging/own_openssl.c} "$work/shared"
 ssh_prepare
 for i in 1 2 3 4; do
@@ -110,10 +110,10 @@ echo "C and C++ programs"
 # build_programs PREFIX: with pkg-config and with CMake, against the archive in that directory.
 build_programs() {
 	on 4 sh -ec 'rm -rf project; mkdir project; cp /shared/lock.c project'
-	on 4 env -C project PKG_CONFIG_PATH="$1/lib/pkgconfig" bash -e "/shared/blocks/INSTALL/Link with the C library.1"
+	on 4 env -C project PKG_CONFIG_PATH="$1/lib/pkgconfig" bash -e "/shared/blocks/lockd/LINKING.1"
 	{
 		printf '%s\n' 'cmake_minimum_required(VERSION 3.25)' 'project(lock C)' 'add_executable(lock lock.c)' 'install(TARGETS lock)'
-		cat "$work/shared/blocks/INSTALL/Link with the C library.2"
+		cat "$work/shared/blocks/lockd/LINKING.2"
 	} >"$work/4/root/root/project/CMakeLists.txt"
 	on 4 sh -ec "cd project; cmake -B build -DCMAKE_PREFIX_PATH=$1 -DCMAKE_INSTALL_RPATH_USE_LINK_PATH=ON
 		cmake --build build; cmake --install build --prefix ."

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# minimal_client_build.sh BUILD SOURCE SUITE: the toolchain and the packages that docs/INSTALL.md lists are enough to
+# minimal_client_build.sh BUILD SOURCE SUITE: the toolchain and the packages that lockd(3) lists are enough to
 # build the client with FetchContent and with pip on a minimal Debian SUITE. Without the toolchain, both clients then
 # take a lock over TLS.
 # shellcheck source=tests/integration/harness/tls_node.bash
@@ -14,8 +14,8 @@ if [ "$(id -u)" -ne 0 ] || ! hash debootstrap micromamba; then
 fi
 cluster_begin "$(realpath "$1")" 1
 root=$folder/root
-packages=$(sed -n '/^sudo apt install git /,/^```/p' "$source/docs/INSTALL.md" | tr -d '\\`\n' | cut -d ' ' -f 4-)
-[ -n "$packages" ] || fail "docs/INSTALL.md lists no packages"
+packages=$(sed -n '/^sudo apt install git /,/^```/p' "$source/docs/man/lockd.3.scd" | tr -d '\\`\n' | cut -d ' ' -f 4-)
+[ -n "$packages" ] || fail "docs/man/lockd.3.scd lists no packages"
 
 # inside COMMANDS: runs them in the Debian root, with /proc mounted temporarily because the dynamic loader needs it for
 # $ORIGIN.
