@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # An override for compose.yaml that turns TLS off. Every container of the network and every account of the host then has
-# full access. See Compose in docs/CONTAINERS.md.
+# full access. Add :containers/compose-insecure.yaml to COMPOSE_FILE. The gateways then need LOCKD_WEB_USERS at every
+# `up`: the path of a world-readable user file in a private directory. lockd-web(1) describes that file.
 x-node: &node
   command: []
   environment: {LOCKD_CONF_TLS: "off"}

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Three nodes and three HTTP gateways on one machine, with TLS, access rules and the user app. The profile "redis" adds
-# three Redis gateways. See docs/CONTAINERS.md.
+# three Redis gateways. See docs/COMPOSE.md.
 name: lockd
 
 x-container: &container
@@ -143,3 +143,34 @@ volumes:
   web-0:
   web-1:
   web-2:
+
+# ## The image
+#
+# | Port or path   | Purpose                                                                          |
+# |----------------|----------------------------------------------------------------------------------|
+# | 7600           | Clients, on all interfaces                                                       |
+# | 7601           | Other nodes, on the node's `peer` address                                        |
+# | 7602           | Metrics and probes, on all interfaces                                            |
+# | 7680, 7379     | lockd-web and lockd-redis                                                        |
+# | /var/lib/lockd | The volume, with the data directory or the issuers' keys that lockd-web fetches  |
+#
+# The image is based on debian:12-slim. It runs as user 7600, or as any user with group 0, and needs neither
+# capabilities nor a writable root file system. With --read-only, `lockctl dev` needs --tmpfs /tmp. The image sets the
+# variables for the keys data, listen-client and listen-metrics, which override a configuration file.
+#
+# The build needs a Debian mirror, conda-forge for the toolchain, and the image mambaorg/micromamba:2. The build
+# arguments BASE and MICROMAMBA replace the two images.
+#
+# List peers by host name, so that their addresses can change. Clients and peers then depend on DNS to find a node that
+# has moved.
+#
+# ## Scale down
+#
+# To keep only one node, run these commands. Then delete both other nodes and their volumes from this file, including
+# their lines in LOCKD_CONF_PEER.
+#
+# ```sh
+# docker compose exec lockd-0 lockctl cluster change -2 -3 &&
+#     docker compose rm --stop --force setup lockd-1 lockd-2 &&
+#     docker volume rm lockd_data-1 lockd_data-2
+# ```

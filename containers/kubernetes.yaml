@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Generated from the chart by scripts/manifests.py. See Without Helm in docs/CONTAINERS.md.
+# Generated from the chart by scripts/manifests.py. See Without Helm in containers/chart/values.yaml.
 # Three nodes with TLS and both gateways, for any namespace. Replace all image names.
 apiVersion: policy/v1
 kind: PodDisruptionBudget

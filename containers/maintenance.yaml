@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Generated from the chart by scripts/manifests.py. See Without Helm in docs/CONTAINERS.md.
+# Generated from the chart by scripts/manifests.py. See Without Helm in containers/chart/values.yaml.
 # With this patch, the pods keep their volumes but run no node.
 spec:
   template:

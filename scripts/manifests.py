@@ -14,7 +14,7 @@ CONTAINERS = Path(__file__).resolve().parents[1] / "containers"
 VALUES = ("image=registry.example.com/lockd:VERSION,redis=true,networkPolicy.enabled=false,"
           r"tls.setup=lockd-setup,initialRules[0]=user:app see\,lock")
 HEADER = """# SPDX-License-Identifier: Apache-2.0
-# Generated from the chart by scripts/manifests.py. See Without Helm in docs/CONTAINERS.md.
+# Generated from the chart by scripts/manifests.py. See Without Helm in containers/chart/values.yaml.
 """
 
 

@@ -8,15 +8,19 @@ import yaml
 
 from images import APPLICATION_IMAGE
 from namespace import Namespace
-from shell import confirm
+from shell import VALUES, confirm
 
 # After SIGTERM, this application works on until the test sends SIGUSR1.
 SLOW_STOP = "trap 'echo stopping' TERM; trap exit USR1; while :; do /busybox sleep 1; done"
+# The user's files under the names that cert-manager gives them.
+CREATE_SECRET = """app=lockd-certs/users/app
+kubectl create secret generic lockd-user-app --from-file=$app/ca.crt,tls.crt=$app/user.crt,tls.key=$app/user.key
+"""
 
 
 def check_applications(cluster: Namespace) -> None:
     space = Namespace("applications")
-    space.run(f"cd '{cluster.directory}'\n" + cluster.blocks("Applications")[0])
+    space.run(f"cd '{cluster.directory}'\n" + CREATE_SECRET + cluster.blocks("Applications with tls.setup", VALUES)[0])
     with_elector = yaml.safe_load(cluster.blocks("An elector as a sidecar")[0])
     pod = {key: value for key, value in with_elector.items() if key != "initContainers"}
     container = {"name": "app", "image": APPLICATION_IMAGE,
@@ -33,8 +37,12 @@ def check_applications(cluster: Namespace) -> None:
     def answers(name: str, status: int) -> bool:
         return f" {status} " in space.run(f"kubectl exec {name} -c app -- /busybox wget -SO- 127.0.0.1:7690", None)
 
+    # The Job gets its TLS settings from the user's directory in /etc/lockd, as values.yaml describes for tls.setup.
     job = {**pod, "restartPolicy": "Never",
-           "containers": [{**container, **yaml.safe_load(cluster.blocks("A CronJob")[0])}]}
+           "volumes": [{"name": "lockd", "secret": {"secretName": "lockd-user", "defaultMode": 0o440}}],
+           "containers": [{**container, **yaml.safe_load(cluster.blocks("A CronJob")[0]),
+                           "env": [{"name": "LOCKD_ENDPOINTS", "value": cluster.service}],
+                           "volumeMounts": [{"name": "lockd", "mountPath": "/etc/lockd"}]}]}
     create("batch/v1", "CronJob", "report", {"schedule": "* * * * *", "successfulJobsHistoryLimit": 60,
                                              "jobTemplate": {"spec": {"template": {"spec": job}}}})
 

@@ -6,6 +6,7 @@ import time
 import yaml
 
 from cert_manager import CertManager, define_kinds
+from check_identities import answers, new_token, start_worker
 from client import TTL_S
 from images import PYTHON_IMAGE
 from namespace import LOCKCTL, Namespace
@@ -56,6 +57,18 @@ def renew_in_turn(space: Namespace, manager: CertManager) -> None:
     await_delivery(space, "lockd-user-app/tls.crt", "/etc/lockd-web/lockd-user-app/tls.crt", "lockd-web")
 
 
+def check_service_accounts(space: Namespace, manager: CertManager) -> None:
+    name_issuer, values, add_team, pod = space.blocks("Service account tokens on Kubernetes", "IDENTITIES")
+    team = Namespace("pay", "baseline")
+    space.replace_pods(name_issuer)
+    with manager.running():
+        space.update(**yaml.safe_load(values))
+    space.run(add_team)
+    confirm("the gateways accept the team's token", lambda: answers(space, new_token(team), 200))
+    start_worker(space, team, pod)
+    team.run("kubectl delete pod/worker-7 --grace-period=1")
+
+
 def managed() -> None:
     space = Namespace("managed", "baseline")
     client, manager = space.client, CertManager(space)
@@ -103,3 +116,4 @@ def managed() -> None:
     manager.reconcile(*LEAVES)
     confirm("renewing all certificates repairs the gateways",
             lambda: "revision" in client.run(f"curl -s -m 9 {files} {client.url(space.service)}/v1/locks", None))
+    check_service_accounts(space, manager)

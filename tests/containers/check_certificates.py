@@ -8,7 +8,7 @@ import backups
 import outside_ca
 from client import ELECTIONS
 from namespace import LOCKCTL, Namespace
-from shell import confirm
+from shell import VALUES, confirm
 
 UID = 1000680000
 CREATE_CA = r"""openssl req -x509 -newkey rsa:3072 -noenc -keyout ca.key -out ca.crt -subj /CN=ca
@@ -75,7 +75,7 @@ def certificates() -> None:
     space.run(f"{CREATE_CA}\n{PUBLISH_CRL}")
     issue_all(space)
     rotate_tokens(space)
-    values = yaml.safe_load(space.blocks("TLS from your own secrets")[0])
+    values = yaml.safe_load(space.blocks("TLS from your own secrets", VALUES)[0])
     tls = values["tls"]
     space.install(certManager=None, redis=True, ids={"runAsUser": UID, "runAsGroup": 0, "fsGroup": UID},
                   clientCa=outside_ca.create(space), initialRules=values["initialRules"],

@@ -7,7 +7,7 @@ import time
 from check_applications import check_applications
 from client import ELECTIONS, Client, verify_voters
 from namespace import LOCKCTL, Namespace, is_ready
-from shell import confirm, report
+from shell import VALUES, confirm, report
 
 UPGRADE = "helm upgrade lockd containers/chart -f lockd.yaml"
 
@@ -86,7 +86,7 @@ def membership() -> None:
     space.verify_voters(3)
 
     space.run(f"lockctl setup hosts lockd-{{0..3}}.{space.headless}")
-    space.replace_pods(space.blocks("TLS from lockctl setup")[2])
+    space.replace_pods(space.blocks("TLS from lockctl setup", VALUES)[2])
     space.set_values(replicas=4)
     space.replace_pods(UPGRADE + "\n" + space.blocks("Add nodes")[0])
     space.verify_voters(4)

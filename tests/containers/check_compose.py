@@ -2,7 +2,7 @@
 """Runs the compose file on Podman, and upgrades the last release's clusters with and without TLS."""
 from client import ELECTIONS, Client, Holders, verify_voters
 from images import RELEASE, RELEASED_IMAGE, RELEASED_LOCKCTL, UNPACK_RELEASE
-from shell import FILES, Shell, blocks, command, confirm, report
+from shell import COMPOSE_FILE, FILES, Shell, blocks, command, confirm, report
 
 NODES, WEB, REDIS = ([f"{kind}-{i}" for i in range(3)] for kind in ("lockd", "web", "redis"))
 LOCKCTL = "docker compose exec lockd-0 lockctl"
@@ -37,7 +37,8 @@ def check_exchanged_addresses(shell: Shell, client: Client) -> None:
 
 
 def check_procedures(shell: Shell, client: Client) -> None:
-    _, backup, recover, restore, resume, scale_down = blocks("Procedures with Compose")
+    backup, recover, restore, resume = blocks("Back up and recover", "COMPOSE")
+    (scale_down,) = blocks("Scale down", COMPOSE_FILE)
     client.start_cooldown("before-loss")
     token = client.take()
     shell.run("docker compose stop lockd-0 lockd-1")
@@ -75,7 +76,7 @@ def check_users(shell: Shell, client: Client, add_user: str) -> None:
 
 def check_new_cluster() -> None:
     shell = Shell(FILES / "source")
-    start, add_user = blocks("Compose")
+    start, add_user = blocks("Start the cluster", "COMPOSE")
     shell.run("COMMIT=$(git rev-parse HEAD); rm -rf app")  # Compose then reuses the layers of images.py.
     shell.expect(start + "docker compose --profile redis up --wait", "my turn")
     shell.expect("docker compose logs setup", "docker compose cp setup:/setup/lockd-certs/users/app .")
@@ -104,7 +105,7 @@ def check_upgrade(deployment: str, prepare: str) -> None:
     if prepare == RELEASED_TLS:
         client.use_certificate("lockd-certs/users/app", "user")
     holders, grants = Holders(client, WEB), client.grants()
-    update = blocks("Procedures with Compose")[0]
+    update = blocks("Update", "COMPOSE")[0]
     shell.expect(f"COMPOSE_FILE=containers/compose.yaml\n{update}", "compose-insecure.yaml", 64)
     shell.run(command(deployment, "COMPATIBILITY") + update)
     images = shell.run("docker compose ps --format '{{.Image}}'").split()

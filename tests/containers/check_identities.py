@@ -14,7 +14,7 @@ import outside_ca
 from check_chart import install_with_setup
 from client import TTL_S
 from namespace import LOCKCTL, Namespace
-from shell import Shell, blocks, confirm, report
+from shell import VALUES, Shell, blocks, confirm, report
 
 ACCOUNT = "/run/secrets/kubernetes.io/serviceaccount"
 HOLDER = """import lockd, os, time
@@ -40,6 +40,17 @@ def new_token(space: Namespace) -> str:
 
 def answers(space: Namespace, token: str, status: int) -> bool:
     return all(space.client.http_status(host, token) == status for host in space.hosts)
+
+
+def start_worker(space: Namespace, team: Namespace, pod: str) -> None:
+    spec = {**yaml.safe_load(pod), "restartPolicy": "Never"}
+    spec["containers"][0].update(command=["python3", "-c", HOLDER], resources={"requests": {"cpu": "50m"}})
+    team.run("kubectl create -f -",
+             text=json.dumps({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "worker-7"}, "spec": spec}))
+    confirm("the pod has started", lambda: re.search("granted|Traceback", team.run("kubectl logs worker-7", None)))
+    team.expect("kubectl logs worker-7", "granted")
+    why = space.run(f"{LOCKCTL} why payments/job")
+    assert "system:serviceaccount:pay:default" in why and "worker-7" in why, why
 
 
 def check_refusals(space: Namespace, team: Namespace) -> None:
@@ -84,7 +95,8 @@ def check_saved_keys(space: Namespace, team: Namespace) -> None:
 
 def locks() -> None:
     """A scenario has the name of its namespace, which is the recipe's."""
-    name_issuer, add_team, pod = blocks("Service account tokens on Kubernetes", "IDENTITIES")
+    name_issuer, _, _, pod = blocks("Service account tokens on Kubernetes", "IDENTITIES")
+    (add_team,) = blocks("Service accounts with tls.setup", VALUES)
     space, team = install_with_setup("locks", redis=True), Namespace("pay", "baseline")
     space.set_values(clientCa=outside_ca.create(space))
     space.replace_pods(name_issuer)
@@ -95,14 +107,7 @@ def locks() -> None:
     space.run(f"cat >lockd-certs/workloads\n{add_team}", text=outside_ca.PATTERN)
     confirm("the running gateways accept a new team", lambda: answers(space, token, 200))
 
-    spec = {**yaml.safe_load(pod), "restartPolicy": "Never"}
-    spec["containers"][0].update(command=["python3", "-c", HOLDER], resources={"requests": {"cpu": "50m"}})
-    team.run("kubectl create -f -",
-             text=json.dumps({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "worker-7"}, "spec": spec}))
-    confirm("the pod has started", lambda: re.search("granted|Traceback", team.run("kubectl logs worker-7", None)))
-    team.expect("kubectl logs worker-7", "granted")
-    why = space.run(f"{LOCKCTL} why payments/job")
-    assert "system:serviceaccount:pay:default" in why and "worker-7" in why, why
+    start_worker(space, team, pod)
     check_refusals(space, team)
     check_separation(space)
     check_rotation(space, team)

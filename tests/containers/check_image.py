@@ -33,7 +33,7 @@ def check_laptop_clients(shell: Shell) -> None:
 
 def check_laptop(options: str, stop: str) -> None:
     """lockctl is process 1, which gets no signal that it does not handle."""
-    start, variables = blocks("Develop on a laptop")
+    start, variables = blocks("Develop on a laptop", "COMPOSE")
     shell = Shell(FILES)
     with ThreadPoolExecutor() as pool:
         container = pool.submit(Shell(FILES).run, start.replace("docker run", f"docker run {options}"))
@@ -77,7 +77,8 @@ def check_issuer_keys(endpoint: str) -> None:
 
 def image() -> None:
     shell = Shell(FILES / "source")
-    shell.expect(blocks("The image")[0].split("\n", 1)[1], "my turn")  # images.py has run the first line.
+    # images.py has run the first line.
+    shell.expect(blocks("The image", "COMPOSE")[0].split("\n", 1)[1], "my turn")
     Client(shell, "127.0.0.1:7600").take()
     shell.expect("docker exec lockd lockd --version", "+g" + shell.run("git rev-parse HEAD")[:7])
     shell.run("docker exec lockd lockctl backup /var/lib/lockd/backup")

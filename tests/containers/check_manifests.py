@@ -5,9 +5,10 @@ import os
 from client import Client
 from images import IMAGE, RELEASE, RELEASED_IMAGE, RELEASED_LOCKCTL, UNPACK_RELEASE
 from namespace import Namespace
-from shell import command
+from shell import VALUES, blocks, command
 
-APPLY = command("Install or update")
+APPLY, MAINTENANCE, MOVE_TO_HELM = blocks("Without Helm", VALUES)
+BEGIN_MAINTENANCE, END_MAINTENANCE = MAINTENANCE.splitlines(True)
 
 
 def check_update(space: Namespace, install: str) -> None:
@@ -34,10 +35,10 @@ def manifests() -> None:
     space.client.back_up(space.blocks("Back up")[0])
     space.run("kubectl delete statefulsets,pvc --all\n"
               "sed 's/replicas: .*/replicas: 0/' containers/kubernetes.yaml | kubectl apply -f -\n"
-              f"kubectl rollout status statefulset/lockd\n{command('Begin the maintenance')}"
+              f"kubectl rollout status statefulset/lockd\n{BEGIN_MAINTENANCE}"
               "kubectl scale statefulset/lockd --replicas=3")
     space.restore()
-    space.run(command("End the maintenance") + space.blocks("Start the new cluster")[0].split("\n", 1)[1])
+    space.run(END_MAINTENANCE + space.blocks("Start the new cluster")[0].split("\n", 1)[1])
     space.verify_voters(3)
     space.client.verify_restore()
 
@@ -45,7 +46,7 @@ def manifests() -> None:
 def overlay() -> None:
     space = Namespace("overlay")
     client = space.client
-    replace = space.blocks("TLS from lockctl setup")[2]
+    replace = space.blocks("TLS from lockctl setup", VALUES)[2]
     space.run(UNPACK_RELEASE)
     space.prepare_setup(("lockctl", RELEASED_LOCKCTL))
     client.use_certificate("lockd-certs/users/app", "user")
@@ -60,7 +61,7 @@ def overlay() -> None:
 
     holders = space.hold_by_service()
     space.set_values(redis=True, minReadySeconds=0)
-    space.replace_pods(command("Move to Helm"))
+    space.replace_pods(MOVE_TO_HELM)
     space.update(resources={"node": {"requests": {"cpu": "20m"}}})  # kubectl has set this field before.
     holders.verify_and_release()
     client.verify_cooldown("released")

@@ -10,7 +10,7 @@ from check_chart import UPGRADE
 from client import Holders
 from images import IMAGE, PYTHON_IMAGE, RELEASE, RELEASED_IMAGE, RELEASED_LOCKCTL, UNPACK_RELEASE
 from namespace import LOCKCTL, Namespace, is_ready
-from shell import blocks, confirm, report
+from shell import VALUES, blocks, confirm, report
 
 SIDECAR = "import socket; assert b'POST /quitquitquit' in socket.create_server(('', 15020)).accept()[0].recv(99)"
 
@@ -95,13 +95,13 @@ def install_release(space: Namespace) -> None:
 
 def add_first_rules(space: Namespace) -> None:
     assert not json.loads(space.run(f"{LOCKCTL} rule ls --json 2>/dev/null"))["rules"]
-    space.run(space.blocks("Switch to TLS")[2])
+    space.run(space.blocks("Switch to TLS", VALUES)[2])
     space.client.run("lockctl rule set user:app all --timeout 60s", 77)
 
 
 def check_switch_to_tls(space: Namespace, plain: Holders) -> None:
     client = space.client
-    values = yaml.safe_load(space.blocks("Switch to TLS")[0])
+    values = yaml.safe_load(space.blocks("Switch to TLS", VALUES)[0])
     define_kinds(space)
     space.set_values(insecure=None, **values)
     space.expect(UPGRADE + " --set tls.mode=dial", "set tls.mode", 1)
@@ -116,7 +116,7 @@ def check_switch_to_tls(space: Namespace, plain: Holders) -> None:
     space.expect(UPGRADE, "would lose the bearer tokens", 1)
     space.expect(UPGRADE + " --set usersSecret=lockd-web", "has no certificate", 1)
     space.set_values(usersSecret="lockd-tokens")
-    space.run(space.blocks("Switch to TLS")[1] + UPGRADE)
+    space.run(space.blocks("Switch to TLS", VALUES)[1] + UPGRADE)
     space.expect(UPGRADE + " --set tls.mode=require", "unfinished", 1)
     space.run("kubectl rollout status statefulset/lockd")
     space.update(tls={"mode": "require"})
@@ -130,7 +130,7 @@ def insecure() -> None:
     """A release with the default values, which then switches to TLS."""
     space = Namespace("insecure")
     space.set_values(certManager=None, minReadySeconds=0)
-    space.run(UNPACK_RELEASE + "LOCKD_ALLOW_PLAINTEXT=1\n" + space.blocks("Gateway users")[0])
+    space.run(UNPACK_RELEASE + "LOCKD_ALLOW_PLAINTEXT=1\n" + space.blocks("Gateway users", VALUES)[0])
     install_release(space)
     space.client.run("lockctl lease acquire by-name value --ttl 1h")
     holders, pods, grants = space.hold_by_service(), space.pods(), space.client.grants()

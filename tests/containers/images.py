@@ -36,7 +36,7 @@ def build() -> None:
     shell.directory.mkdir()
     shell.run(f"git clone --quiet --shared --no-checkout '{SOURCE}' .\n"
               f"tar -cC '{SOURCE}' --exclude=./.git --exclude=./build --exclude=node_modules . | tar -x")
-    shell.run(blocks("The image")[0].splitlines()[0], seconds=3600)
+    shell.run(blocks("The image", "COMPOSE")[0].splitlines()[0], seconds=3600)
     report("the image is built")
 
     shell = Shell(Path("context").resolve())

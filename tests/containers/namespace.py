@@ -7,12 +7,12 @@ from pathlib import Path
 import yaml
 
 from client import Client, Holders, verify_voters
-from shell import SOURCE, Shell, blocks, confirm
+from shell import SOURCE, VALUES, Shell, blocks, confirm
 
 LOCKCTL = "kubectl exec lockd-0 -- lockctl"
 # With the default requests, the pods of all scenarios would not fit on two cores.
 RESOURCES = {kind: {"requests": {"cpu": "15m"}} for kind in ("node", "web", "redis")}
-WRITE_VALUES, INSTALL, FIRST_LOCK = blocks("Kubernetes")[0].splitlines(True)
+WRITE_VALUES, INSTALL, FIRST_LOCK = blocks("Install")[0].splitlines(True)
 
 
 class Namespace(Shell):
@@ -28,8 +28,8 @@ class Namespace(Shell):
         self.hosts = [f"lockd-{i}.{self.headless}" for i in range(3)]
         self.client = Client(self, self.service, os.environ["TEST_DNS"])
 
-    def blocks(self, heading: str) -> list[str]:
-        return [block.replace(".locks", f".{self.name}") for block in blocks(heading)]
+    def blocks(self, heading: str, page: str = "KUBERNETES") -> list[str]:
+        return [block.replace(".locks", f".{self.name}") for block in blocks(heading, page)]
 
     def get(self, what: str) -> dict:
         return json.loads(self.run(f"kubectl get {what} --output json"))
@@ -45,7 +45,7 @@ class Namespace(Shell):
 
     def prepare_setup(self, *replacements: tuple[str, str], **values) -> None:
         """Takes the steps for TLS from lockctl setup up to the installation, with replacements in the commands."""
-        printed, commands, _ = self.blocks("TLS from lockctl setup")
+        printed, commands, _ = self.blocks("TLS from lockctl setup", VALUES)
         self.set_values(**{"certManager": None, "insecure": None, **yaml.safe_load(printed), **values})
         for old, new in replacements:
             commands = commands.replace(old, new)
@@ -53,7 +53,7 @@ class Namespace(Shell):
 
     def prepare_insecure(self) -> None:
         self.set_values(certManager=None, insecure=True)
-        self.run("LOCKD_ALLOW_PLAINTEXT=1\n" + self.blocks("Gateway users")[0])
+        self.run("LOCKD_ALLOW_PLAINTEXT=1\n" + self.blocks("Gateway users", VALUES)[0])
 
     def install(self, **values) -> None:
         self.set_values(**values)

@@ -3,7 +3,7 @@
 import yaml
 
 from namespace import LOCKCTL, Namespace
-from shell import confirm
+from shell import VALUES, confirm
 
 PATTERN = "certificate = app spiffe://corp/ns/shop/*\n"
 WORKLOAD = "spiffe://corp/ns/shop/sa/cart"
@@ -24,7 +24,8 @@ openssl req -new {NEW_KEY} -keyout {file}.key -subj / -addext subjectAltName=cri
         space.run(f"cd {root}; openssl ca -config ca.conf -revoke revoked.crt\n"
                   "openssl ca -config ca.conf -gencrl -crldays 9 -out ca.crl")
     publish(space, "root1")
-    return {**yaml.safe_load(space.blocks("Workload identities")[0])["clientCa"], "crlKey": "ca.crl"}
+    (values,) = space.blocks("Certificates of your company's CA", VALUES)
+    return {**yaml.safe_load(values)["clientCa"], "crlKey": "ca.crl"}
 
 
 def publish(space: Namespace, root: str) -> None:

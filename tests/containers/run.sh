@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# run.sh BUILD [PART...]: runs docs/CONTAINERS.md on real container engines. BUILD provides the operator's lockctl. The
+# run.sh BUILD [PART...]: runs COMPOSE.md and KUBERNETES.md on real engines. BUILD provides the operator's lockctl. The
 # parts are images, podman, kubernetes, identities and ipv6; the others need the first. These variables are optional:
 #   TEST_FILES    a directory that keeps the downloads, the clients and the images for later runs
 #   TEST_CASE     a pattern that selects scenarios of main.py

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An operator's shell, which runs the commands of docs/CONTAINERS.md as printed."""
+"""An operator's shell, which runs the commands of the guides and of the YAML files' comments as printed."""
 import os
 import re
 import subprocess
@@ -13,6 +13,7 @@ from processes import eventually
 SOURCE = Path(__file__).resolve().parents[2]
 FILES = Path(os.environ["TEST_FILES"])
 STEP_SECONDS = 600  # A step can restart every pod.
+VALUES, COMPOSE_FILE = "chart/values.yaml", "compose.yaml"
 
 
 def report(what: str) -> None:
@@ -24,16 +25,22 @@ def confirm(what: str, condition: Callable[[], object]) -> None:
     report(what)
 
 
-def blocks(heading: str, name: str = "CONTAINERS") -> list[str]:
+def read_page(name: str) -> str:
+    """Returns a guide, or the Markdown in the comments of a YAML file in `containers`."""
+    if name.endswith(".yaml"):
+        return "".join(re.findall(r"^# ?(.*\n)", (SOURCE / "containers" / name).read_text(), re.MULTILINE))
+    return (SOURCE / f"docs/{name}.md").read_text()
+
+
+def blocks(heading: str, name: str = "KUBERNETES") -> list[str]:
     """Returns the code blocks between this heading and the next."""
-    page = (SOURCE / f"docs/{name}.md").read_text()
-    (section,) = re.findall(rf"^#+ {heading}\n(.*?)(?:^##|\Z)", page, re.MULTILINE | re.DOTALL)
+    (section,) = re.findall(rf"^#+ {heading}\n(.*?)(?:^##|\Z)", read_page(name), re.MULTILINE | re.DOTALL)
     return re.findall(r"^```\w+\n(.*?)^```", section, re.MULTILINE | re.DOTALL)
 
 
-def command(task: str, name: str = "CONTAINERS") -> str:
+def command(task: str, name: str) -> str:
     """Returns the command in the table row that begins with this text."""
-    (text,) = re.findall(rf"^\| {task}.* \| `(.*)` \|$", (SOURCE / f"docs/{name}.md").read_text(), re.MULTILINE)
+    (text,) = re.findall(rf"^\| {task}.* \| `(.*)` \|$", read_page(name), re.MULTILINE)
     return text + "\n"
 
 

@@ -108,7 +108,7 @@
   {{- else if and $tls.admin (ne $current "off") (not (lookup "cert-manager.io/v1" "Issuer" $.Release.Namespace (print $name "-self"))) }}
     {{- fail "the running pods and their clients trust another CA; keep the values under tls, or uninstall first" }}
   {{- else if and $tls.admin (eq $current "accept") (eq $mode "dial") (not $.Values.usersSecret) (lookup "v1" "Secret" $.Release.Namespace (print $name "-web")) }}
-    {{- fail (printf "the gateways would lose the bearer tokens in the secret %s-web; set usersSecret to a copy with each user's certificate, as in Switch to TLS in CONTAINERS.md" $name) }}
+    {{- fail (printf "the gateways would lose the bearer tokens in the secret %s-web; set usersSecret to a copy with each user's certificate, as in Switch to TLS in the chart's values.yaml" $name) }}
   {{- else if and $needsUserCertificates (regexMatch `(?m)^[ \t]*(user|visitor)[ \t]*=[ \t]*\S+[ \t]+\S+[ \t\r]*([ \t][#;].*)?$` $users) }}
     {{- fail (printf "a user in the secret %s has no certificate, and would be disabled; add SECRET/tls.crt and SECRET/tls.key to its line, in a copy if the gateways still run without TLS" $secret) }}
   {{- else if and $needsUserCertificates $.Values.redis (not $tls.admin) (not $users) }}
