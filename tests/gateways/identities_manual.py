@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the recipes of docs/IDENTITIES.md as printed. ci_recipe.py runs the one for CI jobs, and tests/containers
-the one for Kubernetes."""
+"""Runs the recipes of docs/IDENTITIES.md and Rules in Git of docs/ACCESS.md as printed. ci_recipe.py runs the one for
+CI jobs, and tests/containers the one for Kubernetes."""
 import json
 import os
 import re
@@ -17,11 +17,11 @@ from processes import Server, eventually, run_tests
 from secured import SecuredCluster
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
-PAGE = (DOCS / "IDENTITIES.md").read_text()
 
 
-def blocks(heading):
-    return re.findall(r"```\w+\n(.*?)```", PAGE.split(f"## {heading}\n")[1].split("\n## ")[0], re.S)
+def blocks(heading, name="IDENTITIES"):
+    page = (DOCS / f"{name}.md").read_text()
+    return re.findall(r"```\w+\n(.*?)```", page.split(f"## {heading}\n")[1].split("\n## ")[0], re.S)
 
 
 def run(script, succeeds=True):
@@ -37,7 +37,7 @@ def test_rules():
         return {(rule["principal"], rule["prefix"]): (rule["locks"], rule["max_hold_ms"])
                 for rule in json.loads(cluster.lockctl("rule", "ls", "--json"))["rules"]}
 
-    rules, script = blocks("Rules in Git")
+    rules, script = blocks("Rules in Git", "ACCESS")
     administrators = {("user:admin", None): (0, 0), ("host:*", None): (0, 0), ("user:oncall", None): (0, 0)}
     wanted = {**administrators, ("user:payments", None): (1000, 0), ("user:payments", "payments/"): (0, 3600000)}
     assert apply(rules) == apply("\ufeff" + rules.replace("\n", "\r\n")) == wanted
