@@ -28,6 +28,7 @@ from page import Page, SiteError, code_block
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 INDEX = ROOT / "docs/README.md"
+DECISIONS = ROOT / "docs/adr"
 IMAGES = (".png", ".svg")
 # These would displace the manual's own sections in the search results.
 NOT_SEARCHED = ("docs/adr/", "docs/internals/", "bench/", "lockd/", "raft/", "tests/", "CHANGELOG.")
@@ -49,6 +50,11 @@ def staged_name(source: Path) -> Path:
     return name.with_name(name.name.removesuffix(".scd") + ".md")
 
 
+def page_source(target: Path) -> Path:
+    """A link to a directory leads to its README, if it has one."""
+    return target / "README.md" if (target / "README.md").exists() else target
+
+
 def children(directory: Path) -> list[Path]:
     return sorted(file for file in directory.iterdir() if file.is_file() and file.name != "CMakeLists.txt")
 
@@ -65,8 +71,7 @@ class Staging:
 
     def url(self, source: Path, target: Path) -> str:
         """Returns the link from one source to another, and queues the target."""
-        if target.is_dir() and (target / "README.md").exists():
-            target /= "README.md"
+        target = page_source(target)
         if target not in self.sources:
             self.sources.append(target)
         return re.sub(r"\.md$", ".html", os.path.relpath(staged_name(target), staged_name(source).parent))
@@ -128,7 +133,7 @@ class Staging:
 
 def navigation(titles: dict[Path, str]) -> dict[str, list[Any]]:
     """The sections of the index. A directory of docs/ becomes a subsection with its pages that have no other entry."""
-    sections = {title: [(text, (INDEX.parent / link).resolve()) for text, link in entries]
+    sections = {title: [(text, page_source((INDEX.parent / link).resolve())) for text, link in entries]
                 for title, entries in guides.index_sections(INDEX.read_text(encoding="utf-8")).items()}
     listed = {INDEX, *(source for entries in sections.values() for _, source in entries)}
 
@@ -138,7 +143,7 @@ def navigation(titles: dict[Path, str]) -> dict[str, list[Any]]:
             return {text: str(staged_name(source))}
         pages = [file for file in titles if file.parent == directory and file not in listed]
         listed.update(pages)
-        if source.is_dir():
+        if source.is_dir() or directory == DECISIONS:
             pages.sort()
         return {text: [{titles[file] if file in pages else "Contents": str(staged_name(file))}
                        for file in (source, *pages)]}

@@ -3,6 +3,7 @@
 # What README, ARCHITECTURE and the decisions say can be found: the C example is examples/lock.c, every function named `x()` is
 # defined or declared in the tree, and in the file it is ascribed to (`a.c`: `x()`), every file named with a path exists, every link leads somewhere,
 # every promise (P1 …) is made in one place, every test, mutant and scenario named exists, and ANSWERS leaves no scenario out.
+# The index of the decisions lists them all.
 # What manual pages underline is marked so that scdoc sees it. No command has a secret among its arguments.
 set -u
 . "$(dirname "$0")/../harness/unknown_commands.bash"
@@ -74,4 +75,8 @@ if [ -e docs/internals/ANSWERS.md ]; then
 		grep -qF -- "--scenario $(basename "$text" .txt)" docs/internals/ANSWERS.md || complain "docs/internals/ANSWERS.md: leaves $(basename "$text" .txt) out"
 	done
 fi
+for record in docs/adr/[0-9]*.md; do
+	[ -e "$record" ] || continue
+	grep -qsF "(${record##*/})" docs/adr/README.md || complain "docs/adr/README.md: leaves ${record##*/} out"
+done
 exit $failed

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The two ways in which a caller gives up a wait: lockd_run_cancel() and pthread_cancel() (ADR 42). */
+/* The two ways in which a caller gives up a wait: lockd_run_cancel() and pthread_cancel() (ADR 97). */
 #ifndef CLIENT_LIB_BASE_CANCELLATION_H
 #define CLIENT_LIB_BASE_CANCELLATION_H
 

@@ -5,7 +5,7 @@
  *
  * An attempt that fails before HOLDING skips to CLOSING. From there, a call that tries or campaigns again returns to
  * BACKING_OFF. A session serves one attempt at a time. Closing it withdraws a waiter and releases a late grant, and an
- * operator who blocks its renewal affects no other lock. lockd_run() can keep it for the next call (ADR 57).
+ * operator who blocks its renewal affects no other lock. lockd_run() can keep it for the next call.
  *
  * A reply or a signal only wakes the call. Its steps run on the thread of a blocking call (driver/run.c), and otherwise
  * in the client's tick (run_async.h), so a step never frees a session that its caller is using. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The sessions that lockd_run() keeps between calls (ADR 57). An idle session has no lock, waiter or request.
+/* The sessions that lockd_run() keeps between calls (ADR 97). An idle session has no lock, waiter or request.
  *
  * The cluster grants locks to a session whose renewal an operator has blocked, and tells the client only at the next
  * keep-alive. A session is therefore reused only while it is young: before its first keep-alive is due. */

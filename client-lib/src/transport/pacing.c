@@ -3,7 +3,7 @@
  *
  * The nodes report a *spread*: the time that a node needs for the handshakes of all its clients. The delays are random
  * multiples of it, so the load on a node does not grow with the number of clients. A small cluster reports 0. Every wait
- * ends before the deadline of the demand, less the time that a new connection needs (ADR 80). */
+ * ends before the deadline of the demand, less the time that a new connection needs. */
 #include "client-lib/src/transport/internal.h"
 
 enum {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Starts further attempts, the *racers*, for a node that the client needs, or for any node while none answers (ADR 82).
+/* Starts further attempts, the *racers*, for a node that the client needs, or for any node while none answers (ADR 98).
  * The race for a node lasts until its connection is in use and no longer on probation. */
 #include "client-lib/src/transport/internal.h"
 

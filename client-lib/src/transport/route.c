@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Chooses the path for a racer: the node's own address, or another one at which a proxy is asked for it (ADR 21). A proxy
+/* Chooses the path for a racer: the node's own address, or another one at which a proxy is asked for it (ADR 98). A proxy
  * is an address, not a node: any node that answers there will do, including the target itself. */
 #include "client-lib/src/transport/internal.h"
 

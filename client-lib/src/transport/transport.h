@@ -29,7 +29,7 @@ struct lockd__demand {
 	bool is_urgent;      /* a call has just begun, or a session or lease must be renewed */
 	bool has_calls, has_lease_at_stake;
 	int64_t deadline_us;      /* when the first holder must stop or the first call fails; LOCKD__NEVER: none */
-	bool has_hidden_deadline; /* there is another one, such as that of a gateway's caller (ADR 80) */
+	bool has_hidden_deadline; /* there is another one, such as that of a gateway's caller (ADR 77) */
 };
 
 struct lockd__transport {

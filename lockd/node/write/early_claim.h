@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Hands a lock from one lease by name to the next in one commit (docs/adr/0068-early-claim.md). When the release
+/* Hands a lock from one lease by name to the next in one commit (docs/adr/0032-leases-by-name.md). When the release
  * arrives, the leader asks the next waiter's caller to repeat its acquire. That acquire follows the release in the same
  * entry, and so claims the grant. If it is late, the release proceeds alone. */
 #ifndef LOCKD_NODE_WRITE_EARLY_CLAIM_H
