@@ -4,7 +4,7 @@ add_subdirectory(man)
 include(${PROJECT_SOURCE_DIR}/cmake/InstalledGuides.cmake)
 
 set(patterns
-    CHANGELOG.md docs/*.md docs/adr/*.md docs/recipes/*.md docs/images/*.svg docs/lockctl.schema.json
+    CHANGELOG.md docs/*.md docs/recipes/*.md docs/images/*.svg docs/lockctl.schema.json
     examples/election/*.* examples/failover/*.* examples/fencing/*.* examples/monitoring/*.* sdk/*/README.md)
 list(TRANSFORM patterns PREPEND ${PROJECT_SOURCE_DIR}/)
 file(GLOB files CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} ${patterns})

@@ -40,6 +40,8 @@ def main():
                            ("OPERATIONS.md", "CHANGELOG.md"), ("CHANGELOG.md", "COMPATIBILITY.md")]:
             if link not in links(root / page):
                 faults.append(f"{page}: the link to {link} is missing")
+        if (root / "adr").exists():
+            faults.append("the decision records are installed, although only developers need them")
     sys.exit("\n".join(faults) or None)
 
 
