@@ -29,7 +29,7 @@ class Client(ClientBase, Scope):
     client that is dropped without close() causes a ResourceWarning, and is closed once it holds no lock.
 
     Args:
-        endpoints: "host:port,host:port". Defaults to $LOCKD_ENDPOINTS, then to 127.0.0.1:7600. URLs, as in
+        endpoints: "host:port,host:port". Defaults to $LOCKD_ENDPOINTS, lockctl.conf or 127.0.0.1:7600. URLs, as in
             "https://a:7680,https://b:7680", select HTTP. Without the C library, the default is $LOCKD_GATEWAYS.
         owner: User name shown with each session. Defaults to the current user.
         host: Host name shown with each session. Defaults to this host.
