@@ -79,7 +79,7 @@ is_refused() {
 refused() {
 	is_refused
 	expect_text err "^    $1\$"
-	grep -qF "\`$1\`" "$source/docs/OPERATIONS.md" || fail "OPERATIONS does not list $1"
+	grep -qF "\`$1\`" "$source/CHANGELOG.md" || fail "the changelog does not list $1"
 	echo "$1" >>"$(grep -oP '/etc/\S+(?=:$)' err)"
 	accepted
 }
