@@ -1,18 +1,18 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# static_relink.sh: follows docs/INSTALL.md to link the static lockctl with a modified libsmartcols and glibc. It uses the
+# static_relink.sh: follows DEVELOPING to link the static lockctl with a modified libsmartcols and glibc. It uses the
 # build tree of the release, and checks that the modifications do not reach the next build.
 # shellcheck source=tests/integration/harness/test.bash
 . "$(dirname "$0")/../harness/test.bash"
 cd "$(dirname "$0")/../../.." || exit 1
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
-expect_exit 0 tests/integration/manual/procedures.py extract "$folder" docs/INSTALL.md
+expect_exit 0 tests/integration/manual/procedures.py extract "$folder" docs/internals/DEVELOPING.md
 
 # follow NUMBER: runs a code block, with its output directories in $folder.
 follow() {
 	expect_exit 0 bash -ec "$(sed -E "s,build/(static|modified),$folder/\1,g" \
-		"$folder/INSTALL/Relink it with a modified library.$1")"
+		"$folder/DEVELOPING/Relink the static lockctl.$1")"
 }
 
 follow 1
