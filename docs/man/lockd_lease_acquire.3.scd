@@ -260,7 +260,8 @@ CONVENTIONS in *lockd*(3) has the common errors.
 	another mode.
 
 *LOCKD_INVALID*
-	The ID of a shared lease is missing, or an update gives a value to a lease that is not exclusive.
+	The ID of a shared lease is missing, a cooldown is too long, or an update gives a value to a lease that is not
+	exclusive.
 
 *LOCKD_DEADLINE*
 	The call can be repeated. For up to a minute, the library repeats a release in the background, and withdraws an
