@@ -51,9 +51,10 @@ lockctl-cluster - monitor and administer a lockd cluster
 	expires soon, an unsupported release, or a member's loopback address that other hosts cannot reach.
 
 	With *--can-stop*, the exit status is 0 if every Raft group keeps a quorum without that node, even in a degraded
-	cluster, and 1 if not. The check takes up to 3 s in a healthy cluster, because the remaining voters must confirm
-	that their disks and connections work. It reserves nothing, so check and stop one node at a time. It also
-	refuses a node that could not restart, because its configuration is invalid or its data is missing.
+	cluster, and 1 if not. It is 64 if the node is not a member, and 69 as above. The check takes up to 3 s in a
+	healthy cluster, because the remaining voters must confirm that their disks and connections work. It reserves
+	nothing, so check and stop one node at a time. It also refuses a node that could not restart, because its
+	configuration is invalid or its data is missing.
 
 	The check also waits while 128 or more clients are still reconnecting to another voter, which takes up to 4 ms
 	for each client of the cluster. That wait ends when fewer than 128 arrive in 5 s. The check fails if it outlasts
@@ -263,10 +264,12 @@ _ACCESS.md_ explains how rules combine, and how to set the first ones.
 	as "break", which is also accepted.
 
 	The exit status is 64 if _PREFIX_ is empty or has an asterisk, or if the rule would restrict nothing. It is 69
-	if a Raft group does not confirm the change, and 77 if you lack permission or would lock yourself out.
+	if a Raft group does not confirm the change, and 77 if you lack permission or would lock yourself out. After
+	status 69, a group may still use the previous rules, so repeat the command.
 
 *rule remove* _PRINCIPAL_ [_PREFIX_]
-	Removes a rule. The last rule cannot be removed.
+	Removes a rule. The last rule cannot be removed. The exit status is 1 if the rule does not exist, and 69 or 77
+	as for *rule set*.
 
 *rule ls*
 	Lists the rules that apply to you or that you may change. A limit that is not set appears as "-" in the table
@@ -354,10 +357,11 @@ _ACCESS.md_ explains how rules combine, and how to set the first ones.
 
 *--limit* _LIST_
 	Quotas for each matching principal, such as _sessions=200,locks=200,waiters=50_. Requires a rule without a
-	prefix.
+	prefix. For each permitted session, each Raft group accepts 2048 sub-sessions; see *lockd_session_open*(3).
 
 *--max-hold* _DURATION_
-	Revoke locks that are held for longer than this, in the same way as *revoke*.
+	Revoke locks that are held for longer than this, in the same way as *revoke*. This does not stop a malicious
+	client, which can acquire the lock again.
 
 # SEE ALSO
 

@@ -61,7 +61,7 @@ longer than the longest pause. _recipes/ci-pipeline.md_ shows the subcommands in
 
 Any process on any host can renew or release the lease with the token that *lease acquire* printed. One from *show* can
 belong to an acquire that later fails. With access rules, that process must have the same principal as the one that
-acquired the lease.
+acquired the lease. To end another principal's lease, use *revoke --now*.
 
 Shared holders have the same token. *--shared* therefore requires *--request-id*, and every later command for that lease
 takes the ID beside the token:

@@ -42,7 +42,8 @@ _SETUP.md_ shows these subcommands in order.
 	- _tunnels_: *lockd-web* accepts tunnels.
 	- _no-anonymous_, the default: *lockd-web* requires credentials from local clients too.
 	- _root-access_: root on each host gets the identity _host:HOST_ and daily backups. If the CA directory has no
-	  node certificates yet, this is the default, and the new cluster begins with the rule _host:\* see,lock,admin_.
+	  node certificates yet, this is the default, and the new cluster begins with the rule _host:\* see,lock,admin_,
+	  which is recursive. In an existing cluster, set that rule yourself.
 
 	The gateways get these files from the CA directory; see WORKLOADS in *lockd-web*(1). Repeat the command after
 	you change one.
@@ -68,7 +69,8 @@ _SETUP.md_ shows these subcommands in order.
 
 *setup install* _DIRECTORY_
 	Installs a copy of _hosts/HOST_ on this host, where the systemd units expect the files. Then starts each service
-	or, if it runs, reloads it. Edited files are kept, as for *setup hosts*. It needs root.
+	or, if it runs, reloads it. A changed configuration file is reported, and takes full effect at the service's
+	next restart. Edited files are kept, as for *setup hosts*. It needs root.
 
 	Nodes that all lack data start an empty cluster. To replace a lost cluster, follow _RECOVERY.md_.
 

@@ -175,7 +175,8 @@ The guides that these pages name, such as _ACCESS.md_, are installed in _share/d
 
 	_REVISION_ is an increasing number that identifies the change within its Raft group. The first line shows the
 	current leader, unless *--since* is given. A "gap" line means that changes up to this revision were missed; the
-	next line shows the current leader. A reader that falls behind causes status 70, as for *watch*.
+	next line shows the current leader. A reader that falls behind causes status 70, as for *watch*. Both exit with
+	status 69 if your certificate is rejected, and *observe* with 77 if you may not see the election.
 
 ## Shell integration
 

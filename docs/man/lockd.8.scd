@@ -249,7 +249,8 @@ A node whose open files were deleted, replaced or hidden logs an error within a 
 same files return. It hands over its groups, but continues to vote and to replicate, so that holders keep their locks
 and a backup is possible. *Its data is lost when it stops*; see _RECOVERY.md_.
 
-A node that has the directory as a bind mount does not notice a rename on the host.
+A node that has the directory as a bind mount does not notice a rename on the host. A file that is overwritten in place
+counts as corruption.
 
 ## I/O error
 
@@ -272,8 +273,11 @@ A write that takes 150 ms or more causes the warning _the disk is slow_, at most
 
 # SHARED LIMITS
 
-Each limit below has a reserve of a further eighth for principals that use little. At a limit, the node refuses with
-_BUSY_, and logs at most one line in 10 s for each resource:
+Each limit below has a reserve of a further eighth for principals that use little. Each such principal can use two
+thirds of what the earlier ones have left of the reserve: of 1024 connections, the first gets about 680 and the next
+about 230. After a reconnect or a leader change, a principal that uses much may have to wait for room.
+
+At a limit, the node refuses with _BUSY_, and logs at most one line in 10 s for each resource:
 
 ```
 event=limit-reached resource=connections limit=8192 who="user:app" largest="user:app" largest_count=8192
@@ -391,7 +395,8 @@ Set *data* to that subdirectory, and follow *FORCED RECOVERY*.
 ## Empty directory
 
 The cluster rejects a node that has a member's ID but an empty data directory, because the original directory might
-still exist. If it is lost, let the node rejoin.
+still exist. If the disk is only unmounted, mount it and restart the node. If the directory is lost, let the node
+rejoin.
 
 If the disks of *all* nodes are unmounted, the nodes bootstrap a new, empty cluster. To prevent this, put *data* two
 levels below the mount point, because *lockd* creates only the last path component.
@@ -402,13 +407,14 @@ A directory that is rolled back, for example to a virtual machine's snapshot, lo
 acknowledged. Running peers reject the node, which creates the file _old-copy_ and exits with status 70. Start it with
 its current data, or let it rejoin.
 
-A clone of a running member also exits with status 70. To add the cloned machine, reset its node and give it a new ID.
+A clone of a running member also exits with status 70. The process that responds at the member's recorded address
+remains the member. To add the cloned machine, reset its node and give it a new ID.
 
 Do not rely on rollback detection. It fails if the peers have restarted since, if a machine is rolled back together with
 its memory, or if the node has been the leader ever since the copy was made.
 
-Use an old copy only as the input to *lockd recover*, when the directories of all nodes are lost. Remove the file
-_old-copy_, and then follow *FORCED RECOVERY*:
+Use an old copy only as the input to *lockd recover*, when the directories of all nodes are lost. The changes made after
+the copy are lost. Remove the file _old-copy_, and then follow *FORCED RECOVERY*:
 
 ```
 systemctl stop lockd

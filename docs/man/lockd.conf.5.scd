@@ -127,8 +127,8 @@ or does not begin on a new line makes its file invalid.
 
 *tls-crl* (default $CREDENTIALS_DIRECTORY/lockd.ca.crl or none)
 	A PEM file with certificate revocation lists (CRLs), each signed by a CA in *tls-ca* or *tls-cert*. Every
-	certificate in a peer's chain is checked. An expired CRL is still enforced. If a CA has no CRL, none of its
-	certificates is considered revoked.
+	certificate in a peer's chain is checked. An expired CRL is still enforced. With several CAs, concatenate their
+	CRLs. If a CA has no CRL, none of its certificates is considered revoked.
 
 *node-principal* (default none)
 	A principal that the certificates of nodes may have, such as _spiffe://corp/lockd_, or a prefix followed by
@@ -145,7 +145,7 @@ or does not begin on a new line makes its file invalid.
 *first-admin* (default user:admin if a cluster is bootstrapped with TLS)
 	The administrator of a new cluster. A cluster that is bootstrapped with *tls = require*, this key or *first-rule*
 	begins with the rule _PRINCIPAL all --recursive_, and denies everybody else until rules say more. Set the key on
-	every node.
+	every node. A restore or recovery keeps the rules of its data, and adds none.
 
 	If the key is set on a running cluster without rules, all other clients wait until that principal sets a rule, and
 	holders lose their leases.
