@@ -6,7 +6,7 @@ import time
 from batch_proxy import BatchProxy
 from driver import WITH_BATCHES
 from processes import PATIENCE, TIMING, eventually, frozen, killed
-from proxy import LeaseList
+from proxy import LeaseList, Relay
 from scenario import LONG_TTL_MS, TTL_MS, complete, expect, outlast_ttl, scenario, send
 
 # Only an idle machine is sure to move hundreds of leases to another gateway within the default TTL.
@@ -64,6 +64,19 @@ def few_waiters(run):
         eventually(lambda: run.cluster.waiters(f"{driver.name}/0") == 5, f"{driver.id} does not wait")
     assert (proxy.probes, proxy.batches) == (0, 0)
     release(drivers)
+
+
+@scenario("batches", WITH_BATCHES)
+def few_waiters_without_connections(run):
+    """Their handshakes overlap. A probe would need a further one."""
+    port, metrics = run.enter_context(run.cluster.gateway_with_metrics())
+    relay = run.enter_context(Relay(port, latency=0.2))
+    drivers = hold(run, [relay.url], 1, waiters=5)
+    for driver in drivers:
+        eventually(lambda: run.cluster.waiters(f"{driver.name}/0") == 5, f"{driver.id} does not wait")
+    time.sleep(2)
+    release(drivers)
+    assert 'request="/v1/lease/acquire"' in (text := metrics()) and 'request="/v1/lease/batch"' not in text
 
 
 @scenario("batches", WITH_BATCHES)

@@ -381,6 +381,22 @@ def bounded_handshakes(run: Run) -> None:
 
 
 @scenario("connections", OVER_HTTP)
+def pause_after_slow_handshake(run: Run) -> None:
+    """Each handshake takes 0.55 s, and seven waiters need connections. With one URL, their place is taken for 1 s."""
+    relays = [run.enter_context(Relay(run.cluster.gateways[1].port, latency=0.55)) for _ in run.languages]
+    drivers = [run.start(language, "burst", f"{run.name}/{language}", LONG_TTL_MS, 1, 8, urls=[relay.url])
+               for language, relay in zip(run.languages, relays)]
+    expect(drivers, "ready")
+    expect(drivers, "holding")
+    for driver, relay in zip(drivers, relays):
+        eventually(lambda: len(relay.arrivals) > 6, f"{driver.id} stops connecting")
+        # The first is the holder's. On a busy machine, another one can be too.
+        times = [round(at - relay.arrivals[1], 1) for at in relay.arrivals[1:7]]
+        assert times[-1] > 3.8, f"{driver.id} has begun handshakes at {times}"
+        driver.kill()
+
+
+@scenario("connections", OVER_HTTP)
 def scarce_connections(run: Run) -> None:
     """Each client gets three new connections per second, and has one holder and 40 waiters. Their handshakes would
     take longer than a lease or a queue position lasts."""

@@ -191,11 +191,11 @@ class Proxy(http.server.ThreadingHTTPServer):
 
 class Relay:
     """Relays TCP connections to a gateway. New ones wait for their turn, and open ones are not delayed. `arrivals` has
-    the times of the connections, and `requests` those of the clients' data."""
+    the times of the connections, and `requests` those of the clients' data. Each new one waits `latency` s more."""
 
-    def __init__(self, gateway, per_second=1000, scheme="https"):
+    def __init__(self, gateway, per_second=1000, scheme="https", latency=0):
         self._gateway, self._interval, self._next_turn = gateway, 1 / per_second, 0
-        self.arrivals, self.requests, self.refuses = [], [], False
+        self.arrivals, self.requests, self.refuses, self._latency = [], [], False, latency
         self._generation = self._hangs = self._delay = 0
         self._clients = []
         listener = socket.create_server(("127.0.0.1", 0))
@@ -240,7 +240,7 @@ class Relay:
             if self._hangs >= 0:
                 await asyncio.Event().wait()
             self._next_turn, self._delay = max(self._next_turn + self._interval, now + self._delay), 0
-            await asyncio.sleep(self._next_turn - now)
+            await asyncio.sleep(self._next_turn - now + self._latency)
             from_gateway, to_gateway = await asyncio.open_connection("127.0.0.1", self._gateway)
             await asyncio.gather(self._copy(from_client, to_gateway, self.requests),
                                  self._copy(from_gateway, to_client, []))

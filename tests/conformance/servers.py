@@ -9,6 +9,7 @@ import subprocess
 from http.client import HTTPConnection
 from pathlib import Path
 from urllib.parse import urlencode
+from urllib.request import urlopen
 
 from processes import PATIENCE, Cluster, Server, eventually
 from secured import SecuredCluster
@@ -103,6 +104,19 @@ class ClusterWithGateways(SecuredCluster):
         port = self._spare_ports[0]
         command = [*self._gateway_command, f"--listen=127.0.0.1:{port}"]
         return self._running(command, port, "second")
+
+    @contextlib.contextmanager
+    def gateway_with_metrics(self):
+        """Yields the port of another gateway for HTTPS, and a function that returns its metrics."""
+        def read():
+            with urlopen(f"http://127.0.0.1:{metrics}/metrics", timeout=PATIENCE) as response:
+                return response.read().decode()
+
+        port, metrics = self._spare_ports
+        command = [self._gateway_command[0], *self.gateway_options("web"), f"--listen=127.0.0.1:{port}",
+                   f"--listen-metrics=127.0.0.1:{metrics}"]
+        with self._running(command, port, "metrics"):
+            yield port, read
 
     def draining_gateway(self, seconds, spare=0):
         """Returns the context of another gateway for plain HTTP, which drains after SIGTERM."""
