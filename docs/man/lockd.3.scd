@@ -128,7 +128,7 @@ be an absolute path without a comma, colon or dollar sign.
 
 The archive's pkg-config file and a CMake build tree record _P/lib_ in the program, so link it again if you move P.
 Otherwise, link with *-Wl,-rpath,P/lib*, set *CMAKE_INSTALL_RPATH_USE_LINK_PATH*, or run *ldconfig* for _/usr/local_ on
-Debian and Ubuntu. A minimal image must include *libgcc_s*, unless it has the archive's library and the program uses
+Debian and Ubuntu. A minimal image must include libgcc\_s.so.1, unless it has the archive's library and the program uses
 neither exceptions nor thread cancellation.
 
 ## Static linking

@@ -45,7 +45,7 @@ def test_lock_that_another_connection_has_acquired_again():
             assert two.pipeline(release("job", "first"), ("SET", "job", value, *LOCK)) == [1, "OK"]
             same_gateway = one.socket.getpeername() == two.socket.getpeername()
             if value == "first" and release is compare_and_delete and not same_gateway:
-                time.sleep(0.1)  # the limit in GUARANTEES
+                time.sleep(0.1)  # the limit in lockd-redis(1)
             release_in_failover(one, release("job", value), leader)
 
 

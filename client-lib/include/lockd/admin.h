@@ -185,7 +185,7 @@ struct lockd_rule {
  * such a rule. INCOMPLETE: the change is recorded, but some groups have not confirmed it; lockd_last_error() names them. */
 LOCKD_PUBLIC enum lockd_status lockd_set_rule(struct lockd_client *client, const struct lockd_rule *rule,
 					      int timeout_ms);
-/* NOT_FOUND: there is none for that prefix and principal. The last one to go opens the cluster to everybody. */
+/* NOT_FOUND: there is none for that prefix and principal. The last rule cannot be removed. */
 LOCKD_PUBLIC enum lockd_status lockd_remove_rule(struct lockd_client *client, const char *prefix, const char *principal,
 						 int timeout_ms);
 
