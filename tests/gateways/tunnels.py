@@ -317,6 +317,15 @@ def test_gateway_that_is_cut_off_refuses():
             Client(web.settings)("ls")
 
 
+def test_first_request_needs_no_retry():
+    for _ in range(20):
+        with Gateway(cluster) as web:
+            expect_greeting(web, 0)
+    with frozen(*cluster.nodes), Gateway(cluster) as web:
+        assert re.search("(?s)cannot poll the cluster.*listening on", web.log.read_text()), web.log.read_text()
+    cluster.await_health()
+
+
 def test_nginx_passes_a_refused_tunnel_on():
     authority = Authority(FOLDER)
     tls = ssl.create_default_context(cafile=authority.certificate)
@@ -324,7 +333,6 @@ def test_nginx_passes_a_refused_tunnel_on():
         no_node.bind(("127.0.0.1", 0))
         with Gateway(cluster, f"--endpoints=127.0.0.1:{no_node.getsockname()[1]}", https=False) as cut_off, \
                 Gateway(cluster, https=False) as web, nginx([cut_off, web], authority.issue("IP:127.0.0.1")) as port:
-            eventually(lambda: scrape(web)["cluster_reachable"])
             for _ in range(2):
                 with tls.wrap_socket(socket.create_connection(("127.0.0.1", port), PATIENCE),
                                      server_hostname="127.0.0.1") as connection:

@@ -45,7 +45,7 @@ static struct {
 	pthread_cond_t changed;
 	struct user *user; /* referenced */
 	bool running;
-	json_t *nodes;    /* NULL before the first poll */
+	json_t *nodes;    /* the result of the last poll */
 	bool is_private;  /* `nodes` was obtained with a user's certificate */
 	bool omits_names; /* `nodes` has a warning about clients */
 	int64_t polled_ms, queried_ms, reached_until_ms;
@@ -205,7 +205,6 @@ static void poll_nodes(const struct user *user) {
 		note_leader(&poller.groups[i], &summary.groups[i], poller.polled_ms);
 		poller.waiting_period_ms[i] = summary.groups[i].waiting_period_ms;
 	}
-	(void)pthread_cond_broadcast(&poller.changed);
 	(void)pthread_mutex_unlock(&poller.mutex);
 	lockd_node_list_free(list);
 }
@@ -215,18 +214,16 @@ static void poll_nodes(const struct user *user) {
 static void *run(void *) {
 	(void)pthread_mutex_lock(&poller.mutex);
 	while (poller.running) {
-		struct user *polling = user_ref(poller.user);
-		int64_t until_ms;
+		const bool idle = clock_ms() - poller.queried_ms > IDLE_MS;
+		struct user *polling;
 
+		if (clock_wait(&poller.changed, &poller.mutex, poller.polled_ms + (idle ? POLL_MS_IDLE : POLL_MS)))
+			continue;
+		polling = user_ref(poller.user);
 		(void)pthread_mutex_unlock(&poller.mutex);
 		poll_nodes(polling);
 		user_unref(polling);
 		(void)pthread_mutex_lock(&poller.mutex);
-		do {
-			bool idle = clock_ms() - poller.queried_ms > IDLE_MS;
-
-			until_ms = poller.polled_ms + (idle ? POLL_MS_IDLE : POLL_MS);
-		} while (poller.running && clock_wait(&poller.changed, &poller.mutex, until_ms));
 	}
 	(void)pthread_mutex_unlock(&poller.mutex);
 	return NULL;
@@ -236,6 +233,7 @@ bool node_poller_start(struct user *user, bool updates_members) {
 	poller.user = user;
 	poller.updates_members = updates_members;
 	clock_cond_init(&poller.changed);
+	poll_nodes(user);
 	poller.running = true;
 	if (pthread_create(&poller.thread, NULL, run, NULL) != 0) {
 		poller.running = false;
@@ -276,8 +274,6 @@ json_t *node_poller_nodes(const struct user *reader) {
 	(void)pthread_mutex_lock(&poller.mutex);
 	poller.queried_ms = clock_ms();
 	(void)pthread_cond_broadcast(&poller.changed); /* leave the idle polling interval */
-	while (!poller.nodes && poller.running)
-		(void)pthread_cond_wait(&poller.changed, &poller.mutex);
 	if (poller.is_private && !reader->name)
 		document = unknown_document(LOCKD_DENIED, "lockd-web has no usable certificate of its own; sign in, or "
 							  "start it with --tls-cert and --tls-key");
@@ -349,7 +345,7 @@ const char *node_poller_outage(const char *name) {
 	(void)pthread_mutex_lock(&poller.mutex);
 	if (poller.groups[group - 1].is_cut_off)
 		cause = "no connection to the leader: it does not answer lockd-web, but other nodes follow it";
-	else if (poller.nodes && !poller.groups[group - 1].leader)
+	else if (!poller.groups[group - 1].leader)
 		cause = poller.n_groups ? "no quorum: none of the nodes that lockd-web reaches is the leader"
 					: "no connection: lockd-web reaches no node of the cluster";
 	(void)pthread_mutex_unlock(&poller.mutex);
