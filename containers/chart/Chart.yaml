@@ -2,5 +2,5 @@
 apiVersion: v2
 name: lockd
 description: A Raft-based service for locks, leases and leader election
-version: 0.9.0
-appVersion: 0.9.0
+version: 0.10.0
+appVersion: 0.10.0

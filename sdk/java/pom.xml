@@ -5,7 +5,7 @@
 
   <groupId>lockd</groupId>
   <artifactId>lockd</artifactId>
-  <version>0.9.0</version>
+  <version>0.10.0</version>
   <name>lockd</name>
   <description>Distributed locks and leader election with fencing tokens, through lockd-web</description>
   <licenses>
