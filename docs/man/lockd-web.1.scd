@@ -396,6 +396,13 @@ LOCKD_ENDPOINTS=10.0.0.1:7600,10.0.0.2:7600,10.0.0.3:7600
 The service runs under the account _lockd-web_, which the Debian package creates. After any other installation, create
 it with *systemd-sysusers*. Give it access to private files with *chgrp lockd-web* and *chmod 640*.
 
+Without systemd, have your supervisor run this command under that account. If the gateway fetches keys, also set
+_STATE_DIRECTORY_ to a directory that the account owns.
+
+```
+sh -afc '. /etc/default/lockd-web && exec lockd-web $OPTIONS'
+```
+
 # METRICS
 
 *--listen-metrics* serves these metrics, and the usual _process\__ metrics. They contain no names of users or locks.

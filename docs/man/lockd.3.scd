@@ -105,7 +105,8 @@ int main(void) {
 
 A program that cannot reach the nodes, or has no certificate, can connect through *lockd-web --tunnels*. It needs only a
 URL and a bearer token, and no change to its code. Set *LOCKD_ENDPOINTS* to the gateway's URL, such as
-_https://locks.example.com:7680_, and *LOCKD_BEARER_TOKEN_FILE* to the file with the token.
+_https://locks.example.com:7680_, and *LOCKD_BEARER_TOKEN_FILE* to the file with the token. For a private CA, also set
+*LOCKD_TLS_CA*.
 
 The library then opens a WebSocket to each node, called a *tunnel*. Locks, elections, watches and reads work as usual,
 but calls that manage the cluster or its access rules return *DENIED*. TUNNELS in *lockd_open*(3) has the details.
@@ -225,10 +226,11 @@ These rules apply to every call, unless its page says otherwise.
 - Strings are UTF-8 without control characters. A lock name has 1 to 512 bytes, a value at most 4096, a label or host at
   most 256, and an owner at most 128.
 
-The common errors are *CLOSED*, *NO_MEMORY*, *FORKED* and these:
+The common errors are *CLOSED*, *FORKED*, *NO_MEMORY* (also for a lack of threads or descriptors) and these:
 
 *MISUSE*
-	An argument is missing or invalid, or a callback has called a blocking function.
+	An argument is missing or invalid, or a callback has called a blocking function. The call has no effect, so a
+	release or close frees no handle.
 
 *DEADLINE*
 	No response arrived in time, so the request may have taken effect.
@@ -454,11 +456,12 @@ an OpenSSL lock.
 # EXIT
 
 A process may exit at any time, even while other threads are inside the library. Nothing is released automatically, so
-its locks stay held until their leases expire.
+its locks stay held until their leases expire. This also applies if the function of *lockd_run*() calls *exit*(3).
 
 To release locks at once, close the session and then the client. This also works in an *atexit*(3) handler or the
 destructor of a static C++ object. If the program initialises the system's shared OpenSSL 3 before liblockd does, it
-must register the handler after that, or pass *OPENSSL_INIT_NO_ATEXIT*.
+must register the handler after that, or pass *OPENSSL_INIT_NO_ATEXIT*. Otherwise OpenSSL has shut down before the
+handler runs.
 
 # SEE ALSO
 

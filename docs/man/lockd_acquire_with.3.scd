@@ -95,7 +95,8 @@ _flags_ is a bitwise OR of the following:
 	Caches a single exclusive lock that one client acquires repeatedly. After a release, the session keeps it for up
 	to a minute, or until another session requests it, and it counts towards quotas. Acquiring it again needs no
 	round trip and still returns a greater token. These tokens count by one, so a *double* can make them equal, but
-	never equal to another holder's.
+	never equal to another holder's. Other sessions need longer to acquire a cached lock than a free one, because
+	its holder must release it first.
 
 	If the lock has no waiter, another session's *LOCKD_TRY* waits up to 300 ms for the release. It returns *HELD*
 	as soon as the holder reports that the lock is in use, or if the holder does not answer in time. A request for
@@ -125,9 +126,9 @@ any late grant. After any other result, the request neither holds the lock nor w
 
 # USING A HOLD
 
-*lockd_hold_release*() releases the locks and frees the hold, whatever the result. A nonzero _cooldown_ms_ starts a
-*cooldown*, during which the locks are not granted. If it is too long, the result is *MISUSE* and the hold is unchanged.
-*lockd_hold_set_release_mode*(3) makes the call return without waiting.
+*lockd_hold_release*() releases the locks and frees the hold, even if the release fails. A nonzero _cooldown_ms_ starts
+a *cooldown*, during which the locks are not granted. If it is too long, the result is *MISUSE* and the hold is
+unchanged. *lockd_hold_set_release_mode*(3) makes the call return without waiting.
 
 *lockd_session_close*(3) and *lockd_session_detach*() complete an unconfirmed release with a cooldown before they end
 the session, if necessary in the background. *OK* from them therefore confirms the cooldown, unless the lock was
@@ -186,8 +187,8 @@ session's callbacks, even beyond its timeout. After *DEADLINE*, the handle is
 invalid and the detach continues in the background; *lockd_close*(3) and *exit*(3) wait up to 3 s for it. If the session
 expires first, the cluster cannot tell those locks apart, and reserves them too.
 
-If *lockd_session_inherit*() times out or its process crashes, the locks stay reserved. A repeated call may have to wait
-for one TTL.
+If *lockd_session_inherit*() times out or its process crashes, the locks stay reserved. The call can be repeated with
+the same ID, and may have to wait for one TTL.
 
 # ERRORS
 

@@ -136,8 +136,8 @@ the queue.
 
 ## Holding
 
-On success, _lease_ms_ says how long the caller may use the lock, *counted from the start of the call*. It allows for
-clock drift. Read *CLOCK_BOOTTIME* before the call and add _lease_ms_.
+On success, _lease_ms_ says how long the caller may use the lock, *counted from the start of the call*. It includes the
+time in the queue, and allows for clock drift. Read *CLOCK_BOOTTIME* before the call and add _lease_ms_.
 
 *lockd_lease_renew*() restarts the TTL and returns a new _lease_ms_. Renew every fifth of the TTL. If a renewal fails
 for any reason, the previous deadline still applies. _recalled_ is nonzero if an operator or _hold_ms_ asks the holder
@@ -147,7 +147,7 @@ without a renewal, so renewing less often saves little.
 *lockd_lease_update*() is a renewal that also changes the TTL, the value or both. A _ttl_ms_ of 0 and a NULL _value_
 mean unchanged. The fencing token stays the same. A shorter TTL can take effect even if the call fails. Adopt the
 earlier deadline before the call, in every process that relies on the lease; half of the new TTL is safe with any drift
-bound.
+bound. The _lease_ms_ of a renewal or update that begins after the call has ended is valid.
 
 *lockd_lease_keep_alive*() is a renewal that the leader answers from memory, unless the lease has been silent for a
 quarter of its TTL. Called every fifth of the TTL, it costs no disk write and keeps the lease while the cluster's

@@ -70,7 +70,8 @@ enum lockd_status lockd_look_next(struct lockd_client *client, struct lockd_curs
 - the waiters with their values and waiting times, in queue order;
 - the remaining cooldown.
 
-It returns *NOT_FOUND* if the lock is neither held nor in cooldown. *lockd_look_async*() is always linearizable.
+It returns *NOT_FOUND* if the lock is neither held nor in cooldown. *lockd_look_async*() is always linearizable, and its
+_view_ is NULL after an error.
 
 *lockd_look_below*() lists the locks whose names start with _prefix_, with at most one holder each. NULL matches all
 locks.

@@ -45,8 +45,8 @@ _options_ and its members may be NULL. *lockd_open_with*() also accepts credenti
 
 _endpoints_
 	A comma-separated list of up to 32 node addresses, each _host:port_ or the absolute path of a Unix socket, or of
-	URLs. The port defaults to 7600. The addresses of a host name are tried in rotation. If a lookup fails or takes
-	more than 50 ms, the library uses the last successful one.
+	URLs. The port defaults to 7600. Each connection looks up its host name again, and the addresses are tried in
+	rotation. If a lookup fails or takes more than 50 ms, the library uses the last successful one.
 
 	Default: *LOCKD_ENDPOINTS*, the *endpoints* in _lockctl.conf_ (see *lockctl*(1)), or else 127.0.0.1:7600. If
 	that file is needed but unusable, the call prints the cause and returns *MISUSE*. With the file's endpoints,
@@ -58,7 +58,8 @@ _owner_, _host_
 
 *lockd_close*() frees the client with its sessions and observations, and returns after all callbacks have run. Pending
 calls return *CLOSED*. It cancels waiting acquires, except those of leases with a request ID, and releases idle cached
-locks. Held locks stay held until their session expires, so call *lockd_session_close*(3) first.
+locks. Held locks stay held until their session expires, so call *lockd_session_close*(3) first. In a callback,
+*lockd_close*() does nothing.
 
 The call waits up to 3 s for these requests, and repeats them for 2 s after a leader change or a slot move. If no leader
 accepts a cancellation in that time, the waiter can be granted the lock until its session expires.

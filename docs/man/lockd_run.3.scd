@@ -86,12 +86,13 @@ _more_names_, _n_more_names_
 	lock, and the signal fires if any is lost.
 
 _flags_
-	*LOCKD_SHARED* and *LOCKD_UNLESS_COOLDOWN*, as in *lockd_acquire_with*(3). Nested blocking calls for one shared
-	lock or semaphore can deadlock, so each client warns about them once on standard error.
+	*LOCKD_SHARED* and *LOCKD_UNLESS_COOLDOWN*, as in *lockd_acquire_with*(3). No other flag is valid, and
+	*LOCKD_SHARED* excludes _of_. Nested blocking calls for one shared lock or semaphore can deadlock, so each
+	client warns about them once on standard error.
 
 _permits_, _of_
 	Acquires _permits_ permits of a semaphore of size _of_. With *lockd_lead*(), several candidates then lead at
-	once.
+	once. If a blocking call is not granted because the holders use another size, *lockd_last_error*(3) names both.
 
 _lock_delay_ms_
 	The locks stay unavailable for this time if the lease expires.
@@ -198,7 +199,7 @@ affect a later call than the operator saw; one that has only just begun queues a
 
 A client keeps at most 1024 idle sessions, each for at most 3 s, and *lockd_close*(3) closes them. They appear in
 listings and count towards the _sessions_ limit of an access rule. If that limit refuses a session, the client closes
-its idle sessions and tries again.
+its idle sessions and tries again. If the process exits without *lockd_close*(), they count until their TTL has passed.
 
 # RETURN VALUE
 

@@ -66,9 +66,9 @@ By default, *lockd_session_open_async*() keeps retrying while the cluster is unr
 *lockd_set_async_timeout*(3). _on_state_ is not called until _done_ has returned.
 
 *lockd_session_close*() releases the session's locks and cancels its waiting acquires in one request. Pending calls
-return *CLOSED*. Whatever the result, the handle is freed and keep-alives and callbacks stop. The call never blocks past
-the end of the lease. If the cluster has not confirmed the close, the library retries in the background until
-*lockd_close*(3); failing that, the session expires.
+return *CLOSED*. Even if the request fails, the handle is freed and keep-alives and callbacks stop. The call never
+blocks past the end of the lease. If the cluster has not confirmed the close, the library retries in the background
+until *lockd_close*(3); failing that, the session expires.
 
 *lockd_session_abandon*() reports a revocation that the program does not watch: the session becomes *LOCKD_EXPIRED* and
 is not renewed. Its other locks stay held until they are released or the lease ends, even after *lockd_session_close*().
