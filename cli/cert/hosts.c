@@ -6,7 +6,6 @@
 #include "common/text/plain.h"
 #include "common/text/text_file.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -183,7 +182,7 @@ int nodes_read(const char *path, struct nodes *ret) {
 
 	*ret = (struct nodes){0};
 	if (!text) {
-		report("cannot read %s: %s", path, strerror(errno));
+		report("cannot read %s: %s", path, text_file_error());
 		return EXIT_USAGE;
 	}
 	settings_init(&settings, text, n);

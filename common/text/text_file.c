@@ -4,21 +4,9 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum { FILE_BYTES_MAX = 1 << 20 };
-
-static char *read_stream(FILE *stream, size_t *ret_n) {
-	char *text = malloc(FILE_BYTES_MAX + 1);
-
-	if (!text)
-		return NULL;
-	*ret_n = fread(text, 1, FILE_BYTES_MAX, stream);
-	if (!ferror(stream) && feof(stream))
-		return text;
-	errno = ferror(stream) ? errno : EFBIG;
-	free(text);
-	return NULL;
-}
 
 char *text_file_read(const char *path, size_t *ret_n) {
 	FILE *stream = fopen(path, "re");
@@ -27,9 +15,16 @@ char *text_file_read(const char *path, size_t *ret_n) {
 
 	if (!stream)
 		return NULL;
-	text = read_stream(stream, ret_n);
-	error = errno;
+	text = malloc(FILE_BYTES_MAX + 1);
+	*ret_n = text ? fread(text, 1, FILE_BYTES_MAX, stream) : 0;
+	error = !text || ferror(stream) ? errno : feof(stream) ? 0 : EFBIG;
 	(void)fclose(stream);
+	if (error)
+		free(text);
 	errno = error;
-	return text;
+	return error ? NULL : text;
+}
+
+const char *text_file_error(void) {
+	return errno == EFBIG ? "the file is too large; keep it below 1 MiB" : strerror(errno);
 }

@@ -5,8 +5,9 @@
 
 #include <stddef.h>
 
-/* Returns a malloc'd buffer with one spare byte, as settings_init() requires. On failure, returns NULL and sets errno;
- * EFBIG means that the file is too large to be a configuration file. */
+/* Returns a malloc'd buffer with one spare byte, as settings_init() requires. On failure, returns NULL and sets errno. */
 char *text_file_read(const char *path, size_t *ret_n);
+/* Describes the failure of text_file_read() that errno has. */
+const char *text_file_error(void);
 
 #endif

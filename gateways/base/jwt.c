@@ -8,7 +8,6 @@
 
 #include <assert.h>
 #include <cjose/cjose.h>
-#include <errno.h>
 #include <jansson.h>
 #include <string.h>
 #include <strings.h>
@@ -144,7 +143,7 @@ struct jwt_keys *jwt_keys_read(const char *path) {
 	size_t n;
 	char *text = text_file_read(path, &n);
 	json_t *set = text ? parse_key_set(text, n) : NULL;
-	const char *fault = text ? jwt_keys_import(json_object_get(set, "keys"), path, &keys) : strerror(errno);
+	const char *fault = text ? jwt_keys_import(json_object_get(set, "keys"), path, &keys) : text_file_error();
 
 	if (fault)
 		report("cannot load %s: %s", path, fault);

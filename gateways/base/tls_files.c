@@ -6,7 +6,6 @@
 #include "gateways/base/program.h"
 #include "gateways/base/tls_status.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -18,7 +17,7 @@ static char *read_text(const char *path, struct tls_summary *ret_first) {
 	char *text = text_file_read(path, &n);
 
 	if (!text) {
-		report("cannot read %s: %s", path, strerror(errno));
+		report("cannot read %s: %s", path, text_file_error());
 		return NULL;
 	}
 	text[n] = '\0';

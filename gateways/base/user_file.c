@@ -227,7 +227,7 @@ int user_file_read(const char *path, struct user_file *ret) {
 	int more = 0, r;
 
 	if (!text) {
-		report("cannot read %s: %s", path, strerror(errno));
+		report("cannot read %s: %s", path, text_file_error());
 		return EXIT_USAGE;
 	}
 	r = check_mode(path);

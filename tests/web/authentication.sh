@@ -18,6 +18,8 @@ line() { echo "visitor = $1 0123456789abcdef-$1 $2/$1/user.crt $2/$1/user.key"; 
 chmod 644 who/visitors
 expect_exit 64 "$bin/web/lockd-web" --visitors who/visitors && expect_text err 'is world-readable'
 chmod 600 who/visitors
+(umask 077 && yes "# comment" | head -c 1M >who/large)
+expect_exit 64 "$bin/web/lockd-web" --users who/large && expect_text err 'keep it below 1 MiB'
 refused_line() { # TEXT PATTERN
 	echo "$1" >who/wrong && chmod 600 who/wrong
 	expect_exit 64 "$bin/web/lockd-web" --visitors who/wrong && expect_text err "wrong:1: $2"

@@ -4,7 +4,6 @@
 #include "common/text/text_file.h"
 #include "config_parse.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -31,10 +30,8 @@ int config_read_file(struct parse *parse, const char *file) {
 	parse->source = SOURCE_FILE;
 	parse->file = parse->config->file = file;
 	text = text_file_read(file, &n);
-	if (!text && errno == EFBIG)
-		return config_fail(parse, "%s: the configuration file is too large", file);
 	if (!text)
-		return config_fail(parse, "%s: cannot be read: %s", file, strerror(errno));
+		return config_fail(parse, "%s: cannot be read: %s", file, text_file_error());
 	settings_init(&settings, text, n);
 	while ((r = settings_next(&settings, &pair)) > 0) {
 		parse->line = settings.line;
