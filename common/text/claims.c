@@ -31,11 +31,15 @@ static bool contains(json_t *value, json_t *wanted) {
 	if (star)
 		return json_is_string(value) && !strncmp(json_string_value(value), text, (size_t)(star - text));
 	for (size_t i = 0; i < json_array_size(wanted); i++) {
+		json_t *member = json_array_get(wanted, i), *own;
+		const bool is_exact = json_is_string(member) && !strchr(json_string_value(member), '*');
 		size_t k = 0;
 
-		while (k < json_array_size(value) && !contains(json_array_get(value, k), json_array_get(wanted, i)))
+		/* This loop runs for each pair of a line and a group, so the usual case avoids the recursion. */
+		while ((own = json_array_get(value, k)) &&
+		       !(is_exact ? json_equal(own, member) : contains(own, member)))
 			k++;
-		if (k == json_array_size(value))
+		if (!own)
 			return false;
 	}
 	return json_is_array(wanted) || json_equal(value, wanted);
