@@ -15,8 +15,8 @@ kubectl logs job/second | grep '^deleted /backups/'
 """
 
 
-def check(space: Namespace) -> None:
-    """The secret lockd-admin must have an administrator's certificate."""
+def check(space: Namespace, after_start: str = "") -> None:
+    """The secret lockd-admin must have an administrator's certificate. `after_start` is a script."""
     values, fetch = space.blocks("Scheduled backups")
     space.run("kubectl create -f -", text=json.dumps(CLAIM))
     # A scheduled run would replace the backup that the test expects.
@@ -25,6 +25,6 @@ def check(space: Namespace) -> None:
     space.run('rm "$BACKUP"; helm uninstall lockd; kubectl delete pvc -l app.kubernetes.io/name=lockd\n' +
               space.blocks("Stop all nodes")[0] + fetch)
     space.restore()
-    space.run(space.blocks("Start the new cluster")[0])
+    space.run(space.blocks("Start the new cluster")[0] + after_start)
     space.verify_voters(3)
     space.client.verify_restore()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Upgrades Helm releases of the last version in place, and operates them under the same holders."""
+"""Upgrades and downgrades Helm releases of the last version in place, and operates them under the same holders."""
 import json
 
 import yaml
@@ -12,6 +12,7 @@ from images import IMAGE, PYTHON_IMAGE, RELEASE, RELEASED_IMAGE, RELEASED_LOCKCT
 from namespace import LOCKCTL, Namespace, is_ready
 from shell import VALUES, blocks, confirm, report
 
+RELEASED_MACHINE, MACHINE = 14, 15  # The state machine versions.
 SIDECAR = "import socket; assert b'POST /quitquitquit' in socket.create_server(('', 15020)).accept()[0].recv(99)"
 
 
@@ -49,10 +50,10 @@ def check_refusals(space: Namespace) -> None:
     # The pod of a failed machine stays in the Service, and drops packets.
     rule = f"OUTPUT -d {space.get('pod/lockd-0')['status']['podIP']} -p tcp -m multiport --dports 7600,7680 -j DROP"
     space.run(f"iptables -I {rule}")
-    space.expect_refusal("helm rollback lockd 2", "lockd-0 does not count")
+    space.expect_refusal("helm rollback lockd 6", "lockd-0 does not count")
     for _ in range(10):
         space.client.take()
-    space.run(f"iptables -D {rule}; helm rollback lockd 4 --no-hooks; {UPGRADE} --set skipUpdateCheck=true")
+    space.run(f"iptables -D {rule}; helm rollback lockd 8 --no-hooks; {UPGRADE} --set skipUpdateCheck=true")
     assert space.pods().keys() == pods.keys() and not is_ready(space.get("pod/lockd-0"))
     space.run("kubectl exec lockd-1 -- lockctl cluster remove 1\n"
               "until kubectl exec lockd-1 -- lockctl cluster add 1; do sleep 2; done")
@@ -90,7 +91,43 @@ def check_larger_volumes(space: Namespace) -> None:
 
 def install_release(space: Namespace) -> None:
     space.run(f"helm install lockd old/containers/chart -f lockd.yaml --set image={RELEASED_IMAGE} --wait")
-    space.expect("kubectl exec lockd-0 -- lockd --version", RELEASE)
+    verify_versions(space, old_pods=3)
+
+
+def verify_versions(space: Namespace, old_pods: int) -> None:
+    """The first pods must run the last release, and keep the cluster at its state machine version."""
+    space.verify_voters(3)
+    for i in range(3):
+        assert (RELEASE in space.run(f"kubectl exec lockd-{i} -- lockd --version")) == (i < old_pods), i
+    machine = str(RELEASED_MACHINE if old_pods else MACHINE)
+    confirm(f"{old_pods} pods run {RELEASE}, and the state machine version is {machine}",
+            lambda: space.run(f"{LOCKCTL} status --output machine 2>/dev/null").split()[-3:] == [machine] * 3)
+
+
+def check_downgrades(space: Namespace, holders: Holders, update: str) -> None:
+    """Returns from an update before its last pod, finishes it, and then tries to return. This adds five revisions."""
+    hold, rollback, finish, undo = space.blocks("Downgrade")
+    space.client.run("lockctl lease acquire by-name value --ttl 1h")
+    before = space.client.grants()
+    space.run("REVISION=1\n" + hold + update)
+    verify_versions(space, old_pods=1)
+    assert space.client.grants() == before
+    space.client.run("lockctl lease acquire while-held value --ttl 1h")
+    grants = space.client.grants()
+    for script, old_pods in (rollback + finish, 3), (hold + update + finish, 0):
+        space.run(script)
+        verify_versions(space, old_pods)
+        assert holders.verify() and space.client.grants() == grants
+
+    others = {uid for uid, pod in space.pods().items() if pod["metadata"]["name"] != "lockd-2"}
+    space.run(rollback)
+    confirm("a late rollback stops at its first pod",
+            lambda: "upgrade this node" in space.run("kubectl logs --previous lockd-2", None))
+    space.client.take()
+    space.run(undo)
+    verify_versions(space, old_pods=0)
+    assert others < space.pods().keys() and holders.verify() and space.client.grants() == grants
+    report("the upgrade and the rollbacks have changed no lock")
 
 
 def add_first_rules(space: Namespace) -> None:
@@ -132,14 +169,12 @@ def insecure() -> None:
     space.set_values(certManager=None, minReadySeconds=0)
     space.run(UNPACK_RELEASE + "LOCKD_ALLOW_PLAINTEXT=1\n" + space.blocks("Gateway users", VALUES)[0])
     install_release(space)
-    space.client.run("lockctl lease acquire by-name value --ttl 1h")
-    holders, pods, grants = space.hold_by_service(), space.pods(), space.client.grants()
+    holders, pods = space.hold_by_service(), space.pods()
     space.expect(UPGRADE, "insecure=true", 1)
     space.expect(UPGRADE + " --set insecure=true", "networkPolicy.clients", 1)
     assert space.pods().keys() == pods.keys()
-    space.update(**yaml.safe_load(blocks("Upgrade containers", "COMPATIBILITY")[0]))
-    assert holders.verify() and space.client.grants() == grants
-    report("the upgrade has changed no lock")
+    space.set_values(**yaml.safe_load(blocks("Upgrade containers", "COMPATIBILITY")[0]))
+    check_downgrades(space, holders, space.blocks("Update")[0])
     check_switch_to_tls(space, holders)
     space.client.run("lockctl lock by-name --try -- true", 75)
 
@@ -151,10 +186,10 @@ def upgrade() -> None:
     space.prepare_setup(("lockctl", RELEASED_LOCKCTL), initialRules=None, redis=True, minReadySeconds=0)
     install_release(space)
     space.client.use_certificate("lockd-certs/users/app", "user")
-    holders, before, grants = space.hold_by_service(), identities(space), space.client.grants()
-    space.replace_pods(f"helm upgrade lockd containers/chart --reuse-values --set image={IMAGE}")
-    space.verify_voters(3)
-    assert identities(space) == before and space.client.grants() == grants
+    holders, before = space.hold_by_service(), identities(space)
+    check_downgrades(space, holders, f"helm upgrade lockd containers/chart --reuse-values --set image={IMAGE}\n"
+                                     "kubectl rollout status statefulset/lockd\n")
+    assert identities(space) == before
     add_first_rules(space)
     for check in check_sidecar, check_failed_update, check_refusals, check_larger_volumes:
         holders.verify()
@@ -162,4 +197,5 @@ def upgrade() -> None:
     holders.verify_and_release()
 
     space.run("kubectl create secret generic lockd-admin --from-file=lockd-certs/users/admin")
-    backups.check(space)
+    # The leases' TTL makes the waiting period last an hour.
+    backups.check(space, f"{LOCKCTL} " + blocks("The waiting period", "RECOVERY")[0].removeprefix("lockctl "))
