@@ -44,8 +44,9 @@ static void use_hold(struct program *program, struct lockd_hold *hold, bool is_e
 			       0);
 }
 
+/* A session leaves its queues before it is marked as expired or evicted. */
 static bool was_ended_by_cluster(const struct model_session *session) {
-	return session->expired || session->evicted || session->ended_by_order;
+	return session->expired || session->expired_by || session->evicted || session->evict_ordered;
 }
 
 /* A migrated session does not name the session whose end would explain the withdrawal. */
