@@ -114,7 +114,11 @@ part_packages() {
 	for test in archive_bare archive_debian archive_reproducible static_lockctl language_packages; do
 		step run_test "tests/integration/packaging/$test.sh" build/dist
 	done
-	for kind in archive debian; do step run_test tests/integration/packaging/upgrade.sh build/dist $kind; done
+	for test in upgrade changed_defaults; do
+		for kind in archive debian; do
+			step run_test "tests/integration/packaging/$test.sh" build/dist "$kind"
+		done
+	done
 	step run_test tests/integration/packaging/static_relink.sh
 	step run_test env DEBS=build/dist tests/integration/packaging/packages.sh .
 	step run_test tests/containers/run.sh build/release
