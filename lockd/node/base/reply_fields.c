@@ -57,6 +57,6 @@ void reply_denied(struct node *node, node_connection connection, uint64_t id) {
 			       (const char *)admin.bytes);
 	else if (!state_has_rules(first->state) && *node->config.local_admin)
 		(void)snprintf(text + n, sizeof text - (size_t)n,
-			       "; only root may administer this node, on its Unix socket: use sudo, and no TCP endpoint");
+			       "; only root may administer this node, on its Unix socket: use sudo, without endpoints");
 	client_reply_status(node, connection, id, LOCKD_DENIED, text);
 }
