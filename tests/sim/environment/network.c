@@ -719,7 +719,7 @@ void network_node_to_client(struct sim *sim, uint32_t node, const struct node_cl
 			     frame->body);
 	if (frame->close) {
 		send_message(sim, connection, &(struct message){.closes = true}, NULL);
-		connection->open_at_node = false;
+		close_at_node(sim, connection);
 	}
 }
 
