@@ -108,8 +108,10 @@ class Lock(Cluster):
         self.assertRegex(log.output[-1], "lost the leadership of .*: the cluster ended the grant early")
 
     def test_signal_precedes_the_end_of_the_lease_and_the_client_works_after_the_outage(self):
-        with self.assertRaisesRegex(lockd.LockLost, "lease ended.*(no connection|did not run)"):
-            with self.client.lock(self.name, ttl=4, margin=2) as lost, frozen_node():
+        causes = "lease ended.*(no connection|did not run)"
+        with contextlib.ExitStack() as outage, self.assertRaisesRegex(lockd.LockLost, causes):
+            with self.client.lock(self.name, ttl=4, margin=2) as lost:
+                outage.enter_context(frozen_node())  # outlasts the block, because a late reply can change the cause
                 self.assertEqual(lost.wait_stop(), StopReason.LOST)
                 self.assertTrue(lost.valid or not TIMING)  # a busy machine can use up the margin
                 eventually(lambda: not lost.valid)

@@ -11,7 +11,8 @@ eventually "$bin/cli/lockctl" rule set anybody all && "$bin/cli/lockctl" rule se
 export LOCKD_NODE_PID=${node_pid[1]} LD_LIBRARY_PATH=$bin/client-lib PYTHONPATH=$source/sdk/python PYTHONDONTWRITEBYTECODE=1
 export LOCKCTL=$bin/cli/lockctl
 
-timeout -s ABRT 800 "$python" -X dev -m unittest discover -v -s "$source/tests/python" >"$folder/out" 2>&1 || fail "$(cat "$folder/out")"
+timeout -s ABRT 800 "$python" -X dev -m unittest discover -v -s "$source/tests/python" >"$folder/out" 2>&1 ||
+	fail "$(sed -n '/^======/,$p' "$folder/out" | grep . || cat "$folder/out")" # the tracebacks, if the run has ended
 grep -o 'skipped: .*' "$folder/out" || true
 sed -nE "s/.* skipped '(.*)'$/skipped: \1/p" "$folder/out" | sort -u # unittest's own skips
 
