@@ -19,7 +19,7 @@ from harness import Instance
 from identities import ISSUER, Authority, SigningKey, key_set, replace
 from page_fixture import (Gateway, await_no_trace, await_shown, await_text, browser, cluster, history, link, lock,
                           press, revoke_on_page, run, shown)
-from processes import Server
+from processes import Server, eventually
 
 KEY = SigningKey(FOLDER, "RS256")
 HTML, JSON = {"Content-Type": "text/html"}, {"Content-Type": "application/json"}
@@ -93,6 +93,7 @@ def expect_signed_out(why):
 
 
 def expect_other_site_refused(proxy, url):
+    eventually(lambda: proxy.writes == [("POST", 200)], lambda: proxy.writes)  # the response to the page's revocation
     proxy.writes.clear()
     with serve(lambda *_: (200, HTML, b"<!doctype html><body>")) as port:
         browser.open(f"http://127.0.0.1:{port}/")
