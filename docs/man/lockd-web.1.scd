@@ -349,8 +349,7 @@ certificate that has expired, is not valid yet, is revoked by *--tls-crl* or has
 warning, but fails *--check-config*. SECURITY in *lockd*(8) says when the warnings of an expiry begin.
 
 *lockd-web* polls the nodes with its own certificate. If that does not work, it uses a user's, and shows the result only
-to authenticated users. If the TLS settings prevent polling, _/v1/nodes_ reports the *health* _unknown_. It listens
-once the first poll has ended, which takes up to 2 seconds if nodes are silent.
+to authenticated users. If the TLS settings prevent polling, _/v1/nodes_ reports the *health* _unknown_.
 
 The page and _/v1/nodes_ show the warnings of *lockctl health*, and those about the gateway's own TLS files. They name
 connected clients only to a caller with the permission *see* for all names, and never name other users of the gateway.

@@ -21,7 +21,7 @@ add_executable(tunnel-lock tunnel_lock.c)
 target_link_libraries(tunnel-lock PRIVATE lockd-shared)
 add_executable(confined-lock confined_lock.c)
 target_link_libraries(confined-lock PRIVATE lockd-shared)
-integration_test(run full NAME gateways.tunnels ARGS tunnels)
+integration_test(run full TIMED NAME gateways.tunnels ARGS tunnels)
 foreach(name tunnel_paths tunnel_tokens tunnel_restarts tunnel_refusals tunnel_curl replaced_cluster key_discovery
   key_rotation confined_clients bounded_work)
   integration_test(run full WAITS NAME gateways.${name} ARGS ${name})

@@ -321,8 +321,11 @@ def test_first_request_needs_no_retry():
     for _ in range(20):
         with Gateway(cluster) as web:
             expect_greeting(web, 0)
-    with frozen(*cluster.nodes), Gateway(cluster) as web:
-        assert re.search("(?s)cannot poll the cluster.*listening on", web.log.read_text()), web.log.read_text()
+    with frozen(cluster.nodes[2]):
+        began = time.monotonic()
+        with Gateway(cluster) as web:  # a holder with a short TTL cannot wait for the silent node
+            expect_fast("the start while a node is silent", (time.monotonic() - began) * 1000, 700)
+            expect_greeting(web, 1)
     cluster.await_health()
 
 

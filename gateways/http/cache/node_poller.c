@@ -45,7 +45,7 @@ static struct {
 	pthread_cond_t changed;
 	struct user *user; /* referenced */
 	bool running;
-	json_t *nodes;    /* the result of the last poll */
+	json_t *nodes;    /* NULL before the first poll */
 	bool is_private;  /* `nodes` was obtained with a user's certificate */
 	bool omits_names; /* `nodes` has a warning about clients */
 	int64_t polled_ms, queried_ms, reached_until_ms;
@@ -205,6 +205,7 @@ static void poll_nodes(const struct user *user) {
 		note_leader(&poller.groups[i], &summary.groups[i], poller.polled_ms);
 		poller.waiting_period_ms[i] = summary.groups[i].waiting_period_ms;
 	}
+	(void)pthread_cond_broadcast(&poller.changed);
 	(void)pthread_mutex_unlock(&poller.mutex);
 	lockd_node_list_free(list);
 }
@@ -233,7 +234,6 @@ bool node_poller_start(struct user *user, bool updates_members) {
 	poller.user = user;
 	poller.updates_members = updates_members;
 	clock_cond_init(&poller.changed);
-	poll_nodes(user);
 	poller.running = true;
 	if (pthread_create(&poller.thread, NULL, run, NULL) != 0) {
 		poller.running = false;
@@ -267,10 +267,18 @@ void node_poller_stop(void) {
 
 /* ---- Queries ----------------------------------------------------------------------------------------------------- */
 
+void node_poller_await_result(void) {
+	(void)pthread_mutex_lock(&poller.mutex);
+	while (!poller.nodes && poller.running)
+		(void)pthread_cond_wait(&poller.changed, &poller.mutex);
+	(void)pthread_mutex_unlock(&poller.mutex);
+}
+
 json_t *node_poller_nodes(const struct user *reader) {
 	json_t *document, *warnings;
 	bool omits_names;
 
+	node_poller_await_result();
 	(void)pthread_mutex_lock(&poller.mutex);
 	poller.queried_ms = clock_ms();
 	(void)pthread_cond_broadcast(&poller.changed); /* leave the idle polling interval */
@@ -345,7 +353,7 @@ const char *node_poller_outage(const char *name) {
 	(void)pthread_mutex_lock(&poller.mutex);
 	if (poller.groups[group - 1].is_cut_off)
 		cause = "no connection to the leader: it does not answer lockd-web, but other nodes follow it";
-	else if (!poller.groups[group - 1].leader)
+	else if (poller.nodes && !poller.groups[group - 1].leader)
 		cause = poller.n_groups ? "no quorum: none of the nodes that lockd-web reaches is the leader"
 					: "no connection: lockd-web reaches no node of the cluster";
 	(void)pthread_mutex_unlock(&poller.mutex);

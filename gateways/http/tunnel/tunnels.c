@@ -2,6 +2,7 @@
 #include "gateways/http/tunnel/tunnels.h"
 #include "common/system/clock.h"
 #include "gateways/base/user_connection.h"
+#include "gateways/http/cache/node_poller.h"
 #include "gateways/http/protocol/connections.h"
 #include "gateways/http/tunnel/tunnel.h"
 
@@ -73,6 +74,7 @@ static void take_arrived(struct tunnels *tunnels) {
 	struct tunnel_list arrived = TAILQ_HEAD_INITIALIZER(arrived);
 	struct tunnel *tunnel;
 
+	node_poller_await_result(); /* for the member table; no tunnel is open yet, so none is delayed */
 	(void)eventfd_read(tunnels->wake_fd, &(eventfd_t){0});
 	(void)pthread_mutex_lock(&tunnels->mutex);
 	TAILQ_CONCAT(&arrived, &tunnels->arrived, link);
