@@ -9,6 +9,7 @@ manual=$prefix/share/doc/lockd
 lockctl=$prefix/bin/lockctl
 python=(/usr/bin/python3 -B) # Debian installs redis-py only for this interpreter.
 PATH=$PATH:/usr/sbin
+secured_rule_options=() # The previous release lacks them, and no rule here has a prefix.
 declare -A pids # the processes of each node and gateway machine
 
 machines_start() {

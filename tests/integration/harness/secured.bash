@@ -4,6 +4,8 @@
 # may see and lock, unless they run under as_admin. The target lockctl-cert must be built.
 # shellcheck disable=SC2154 # cluster_begin sets the variables.
 
+secured_rule_options=(--recursive) # for the administrators' rules
+
 # secured_start [FLAG…]: starts all nodes. A test that starts them itself calls the next two functions instead.
 # shellcheck disable=SC2120 # The flags are optional.
 secured_start() {
@@ -32,8 +34,8 @@ secured_write_files() {
 # secured_set_rules COMMAND…: sets the rules, and checks that they and TLS are in force. lockctl runs under COMMAND.
 secured_set_rules() {
 	local secured_lockctl=("$@" "$lockctl" --timeout "$patience")
-	expect_exit 0 as_admin "${secured_lockctl[@]}" rule set user:admin all --recursive
-	expect_exit 0 as_admin "${secured_lockctl[@]}" rule set 'host:*' see,lock,admin --recursive
+	expect_exit 0 as_admin "${secured_lockctl[@]}" rule set user:admin all "${secured_rule_options[@]}"
+	expect_exit 0 as_admin "${secured_lockctl[@]}" rule set 'host:*' see,lock,admin "${secured_rule_options[@]}"
 	expect_exit 0 as_admin "${secured_lockctl[@]}" rule set user:app see,lock
 	expect_exit 77 "${secured_lockctl[@]}" rule set user:app all
 	expect_text "$folder/err" user:app
