@@ -3,6 +3,7 @@
 package lockd
 
 import (
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"regexp"
@@ -103,7 +104,14 @@ func printable(text string) string {
 // A peerError can quote a response or a certificate.
 type peerError struct{ error }
 
-func (e peerError) Error() string { return printable(e.error.Error()) }
+func (e peerError) Error() string {
+	text := printable(e.error.Error())
+	if errors.As(e.error, &x509.UnknownAuthorityError{}) {
+		text += "; set CAFile to the CA of the gateway's certificate"
+	}
+	return text
+}
+
 func (e peerError) Unwrap() error { return e.error }
 
 // statusOf returns the lockd status in err, or "".

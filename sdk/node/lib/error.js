@@ -33,6 +33,8 @@ const codeOf = error => error instanceof LockdError ? error.code : undefined;
 /** @param {unknown} error */
 const statusOf = error => error instanceof LockdError ? error.status : undefined;
 
+const UNKNOWN_CA = /UNABLE_TO_VERIFY|UNABLE_TO_GET_ISSUER|SELF_SIGNED/;
+
 /**
  * Returns an error that adds its own code and message to those of its cause.
  * @param {import('../index').ErrorCode} code
@@ -44,8 +46,9 @@ function because(code, message, cause, lockName = cause instanceof LockdError ? 
   if (!(cause instanceof Error)) return new LockdError(code, message, {lockName});
   const {httpStatus, status, field, unavailable} = /** @type {Partial<LockdError>} */ (cause);
   // The error for a host with several addresses has no message. Others can quote a certificate.
-  const text = cause instanceof LockdError ? cause.message :
-    printable(cause.message.trim() || /** @type {NodeJS.ErrnoException} */ (cause).code);
+  const {code: causeCode = ''} = /** @type {NodeJS.ErrnoException} */ (cause);
+  let text = cause instanceof LockdError ? cause.message : printable(cause.message.trim() || causeCode);
+  if (UNKNOWN_CA.test(causeCode)) text = `${text.split(';')[0]}; set caFile to the CA of the gateway's certificate`;
   return new LockdError(code, `${message}: ${text}`, {cause, httpStatus, status, field, lockName, unavailable});
 }
 

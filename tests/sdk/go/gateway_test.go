@@ -122,7 +122,9 @@ func TestCertificates(t *testing.T) {
 		return newClient(t, lockd.Config{Gateways: []string{setting(t, "TEST_HTTPS_GATEWAY")}, TLS: config})
 	}
 
-	expectEqual(t, errors.As(connect(nil).Lead(background, "tls", nil, nil), &x509.UnknownAuthorityError{}), true)
+	err = connect(nil).Lead(background, "tls", nil, nil)
+	expectEqual(t, errors.As(err, &x509.UnknownAuthorityError{}), true)
+	expectEqual(t, strings.Contains(err.Error(), "; set CAFile"), true)
 	expectResponse(t, connect(&tls.Config{RootCAs: roots}).Lead(background, "tls", nil, nil), 401)
 	client := connect(&tls.Config{RootCAs: roots, Certificates: []tls.Certificate{certificate}})
 	acquire(t, client, "tls", long)

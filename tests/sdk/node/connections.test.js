@@ -19,7 +19,7 @@ const connectWithTls = options => connect({gateways: [TEST_HTTPS_GATEWAY], beare
 const ownerOfLock = client => client.withLock('tls', {ttlMs: DAY_MS}, async () => (await client.leader('tls')).owner);
 
 test('certificates', async () => {
-  await assert.rejects(connectWithTls().lead('tls', assert.fail), {code: 'REFUSED', message: /certificate/});
+  await assert.rejects(connectWithTls().lead('tls', assert.fail), {code: 'REFUSED', message: /certificate.*; set caFile/});
   await assert.rejects(connectWithTls({tls: {ca}}).lead('tls', assert.fail), {code: 'REFUSED', httpStatus: 401});
   assert.equal(await ownerOfLock(connectWithTls({tls: {ca, cert, key}})), 'certified');
 });

@@ -73,7 +73,9 @@ class Settings(GatewayTest):
         context.verify_flags |= ssl.VERIFY_X509_STRICT  # the default since Python 3.13
         with mock.patch.dict(os.environ, LOCKD_TLS_CA="off"):
             self.assertEqual(self.take(bearer_token=cluster.bearer_token("operator"), ssl_context=context), "operator")
-            self.assertRaisesRegex(lockd.Unreachable, "CERTIFICATE_VERIFY_FAILED.*LOCKD_TLS_CA", self.take)
+            with self.assertRaisesRegex(lockd.Unreachable, "CERTIFICATE_VERIFY_FAILED.*LOCKD_TLS_CA") as raised:
+                self.take()
+        self.assertFalse(raised.exception.unavailable)
 
     def test_settings_from_windows_files(self):
         ca = DIRECTORY / "windows.crt"

@@ -33,7 +33,10 @@ class Failure(Exception):
         return not (self.status and self.is_misconfiguration)
 
     def to_error(self, doing: str) -> errors.Error:
-        return errors.error_of(NUMBERS.get(self.status, errors.Unreachable.number), doing, text=str(self))
+        error = errors.error_of(NUMBERS.get(self.status, errors.Unreachable.number), doing, text=str(self))
+        if self.is_misconfiguration and not self.status:
+            error.unavailable = False
+        return error
 
 
 def printable(text: object) -> str:
