@@ -153,6 +153,7 @@ symptom='A job waits' explains 'a waiter after a restore' 'waiting period after 
 
 symptom='One client cannot connect'
 require_tls
+LOCKD_TLS_CA='' LOCKD_TLS_CERT='' LOCKD_TLS_KEY='' explains 'no TLS settings' 'this node requires TLS'
 expect_exit 0 env LD_PRELOAD="$bin/tests/integration/libshifted_clock.so" CLOCK_SHIFT_S=$((-3 * 86400)) \
 	lockctl cert user bob --days 1 --dir certs
 export LOCKD_TLS_CERT=certs/users/bob/user.crt LOCKD_TLS_KEY=certs/users/bob/user.key
