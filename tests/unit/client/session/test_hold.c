@@ -506,6 +506,24 @@ static void test_hold__release_by_name_spares_a_hold_that_the_program_has_not_re
 	assert_excludes_rival(lockd_session_next_hold(session, NULL), "a");
 }
 
+/* The release of one of several names needs the token, which would select the older grant. */
+static void test_hold__is_not_reported_if_a_partial_release_has_ended_its_grant(void **) {
+	const struct lockd_with with = {
+		.size = sizeof with, .names = (const char *[]){"a"}, .n_names = 1, .flags = LOCKD_SHARED};
+	enum lockd_status status = LOCKD_QUEUED, released;
+	struct lockd_hold *hold;
+
+	client->handle.calling = true; /* as if another thread were in a slow callback */
+	assert_int_equal(lockd_acquire_with_async(session, &with, note_status, &status, NULL), LOCKD_OK);
+	hold = acquire("a", "b", LOCKD_SHARED);
+	released = lockd_release(session, "a", lockd_hold_token(hold, "a"), TIMEOUT_MS);
+	client->handle.calling = false;
+	lockd__callbacks_run(client);
+	assert_int_equal(released, LOCKD_OK);
+	assert_int_equal(rival_try_lock("a"), LOCKD_OK);
+	assert_int_equal(status, LOCKD_CANCELLED);
+}
+
 /* With one group, one request acquires names of several slots. These cannot move until one is released. */
 static void test_hold__follows_its_slot_after_a_release_by_name(void **unused) {
 	struct lockd_hold *hold = acquire("a", "b", 0);
@@ -819,6 +837,7 @@ int main(void) {
 		TEST(test_hold__is_not_granted_if_its_grant_overtakes_the_cancellation),
 		TEST(test_hold__is_told_if_a_partial_release_ends_its_downgraded_grant),
 		TEST(test_hold__release_by_name_spares_a_hold_that_the_program_has_not_received),
+		TEST(test_hold__is_not_reported_if_a_partial_release_has_ended_its_grant),
 		TEST(test_hold__follows_its_slot_after_a_release_by_name),
 		TEST(test_hold__inherited_shared_hold_is_released_in_order),
 		TEST(test_hold__failed_acquire_reports_only_a_current_grant),
