@@ -102,6 +102,10 @@ static bool has_succeeded(void) {
 	return result == LOCKD_OK;
 }
 
+static bool has_no_leader(void) {
+	return client->groups[0].leader.node == 0;
+}
+
 static bool is_proxied(void) {
 	return connection_to(1) && connection_to(1)->toward;
 }
@@ -719,8 +723,7 @@ static void test_dialling__a_crowd_behind_a_balancer_waits_in_an_outage(void **u
 		open_session(3 * MINUTE_MS);
 		virtual_cluster.dials = 0;
 		silence_all();
-		while (client->groups[0].leader.node != 0)
-			virtual_run(client, STEP_MS);
+		(void)wait_ms(has_no_leader);
 		virtual_run(client, CROWD_MS / 2);
 		expect_at_most(virtual_cluster.dials, 0);
 		lockd_close(client);

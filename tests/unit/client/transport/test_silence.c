@@ -99,8 +99,10 @@ static void test_silence__ends_at_its_bound(void **unused) {
 	begin(1, 0, 10000);
 	virtual_cluster.unreachable[1] = true;
 	virtual_cluster.refuses_to_proxy[2] = virtual_cluster.refuses_to_proxy[3] = true;
-	while (count_silent() == 0)
+	for (int ms = 0; count_silent() == 0; ms += 10) {
+		assert_true(ms < 60 * 1000);
 		virtual_run(client, 10);
+	}
 	virtual_run(client, LIMIT_SILENCE_MS - 100);
 	assert_int_equal(count_silent(), 1);
 	virtual_run(client, 200);
