@@ -77,6 +77,12 @@ class Settings(GatewayTest):
                 self.take()
         self.assertFalse(raised.exception.unavailable)
 
+    def test_observation_does_not_call_an_unknown_ca_an_outage(self):
+        with mock.patch.dict(os.environ, LOCKD_TLS_CA="off"), lockd.Client() as client:
+            with self.assertRaisesRegex(lockd.Unreachable, "LOCKD_TLS_CA") as raised:
+                next(iter(client.observe(self.name)))
+        self.assertFalse(raised.exception.unavailable)
+
     def test_settings_from_windows_files(self):
         ca = DIRECTORY / "windows.crt"
         ca.write_text(cluster.ca.read_text().replace("\n", "\r\n"), "utf-8-sig")

@@ -48,6 +48,8 @@ class WebHolderRead(WebOperation, HolderRead):
 class WebObservation(WebOperation, Subscription[Event]):
     """Follows the server-sent events of one gateway at a time."""
 
+    _last: Failure  # the one that has ended the observation
+
     def __init__(self, engine: WebEngine, election: str, after: int) -> None:
         Subscription.__init__(self, engine, about(f"observing {election!r}", election), "", lambda _handle: None)
         self._query: Document = {"name": check_arguments(election, after) or "", **({"since": after} if after else {})}
@@ -55,6 +57,10 @@ class WebObservation(WebOperation, Subscription[Event]):
         self._fields: dict[str, str] = {}  # of the incomplete event
         self._state: object = None  # of the last event
         self._used = engine.gateways.credentials.current  # by the latest attempt
+
+    def raise_if_refused(self) -> None:
+        if self._refusal:
+            raise self._last.to_error(self.doing)
 
     def check_connection(self) -> None:
         self._warnings.log()
@@ -95,6 +101,7 @@ class WebObservation(WebOperation, Subscription[Event]):
                 break
             await asyncio.sleep(self._failures.backoff())
             target = self.engine.gateways.after(target)
+        self._last = failure
         self._refusal = failure.to_error(self.doing).status, str(failure)
         self.notify()
 
