@@ -156,7 +156,7 @@ for how in recall revoke "revoke --now"; do
 	*) expect_events granted:null:false broken:revoked:true ;;
 	esac
 	expect_exit 0 "$lockctl" history deploy --json
-	jq -e --arg job "job $how" --argjson pid $! '.history[0] | .label == $job and .pid == $pid and
+	jq -e --arg job "job $how" --argjson pid "${TEST_PROCESS_1:-$!}" '.history[0] | .label == $job and .pid == $pid and
 		(.time | sub("[.][0-9]{3}Z$"; "Z") | now - fromdate | . >= 0 and . < 120)' "$folder/out" >/dev/null || fail "$(cat "$folder/out")"
 done
 expect_exit 79 "$lockctl" lock deploy --max-hold 300ms -- sleep 60

@@ -18,6 +18,7 @@ if [ "$way" = tls ]; then
 	expect_exit 0 "$lockctl" cert nodes "$folder/lockd.conf" --dir "$certs"
 	expect_exit 0 "$lockctl" cert user ann --dir "$certs"
 	export LOCKD_TLS_CA=$certs/ca.crt LOCKD_TLS_CERT=$certs/users/ann/user.crt LOCKD_TLS_KEY=$certs/users/ann/user.key
+	export LOCKD_WEB_ANONYMOUS=local LOCKD_REDIS_ANONYMOUS=local
 fi
 for i in 1 2 3 4 5; do
 	flags=(--groups "$groups")
