@@ -25,8 +25,10 @@ def write_secrets():
 
 
 def start(endpoints, settings, *command):
-    job = Job([BUILD / "tests/gateways/confined-lock", *command],
-              Client(settings, LOCKD_ENDPOINTS=endpoints).environment)
+    environment = Client(settings, LOCKD_ENDPOINTS=endpoints).environment
+    if command[0] == "chroot":  # Without /proc, LeakSanitizer hangs at the exit.
+        environment["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":detect_leaks=0"
+    job = Job([BUILD / "tests/gateways/confined-lock", *command], environment)
     job.await_output("opened [")
     return job
 
