@@ -56,6 +56,9 @@ class Metrics(GatewayTest):
         self.check_wrapper("http://")
 
     def test_wrapper_with_the_c_library(self) -> None:
+        if re.search("^LOCKD_SANITIZE:STRING=.", (BUILD / "CMakeCache.txt").read_text(), re.MULTILINE):
+            print("skipped: the metrics example with the C library, which Python cannot load with sanitizers")
+            return
         user = cluster.files / "users/operator"
         self.check_wrapper("", LD_LIBRARY_PATH=BUILD / "client-lib", LOCKD_ENDPOINTS=cluster.endpoints,
                            LOCKD_TLS_CERT=user / "user.crt", LOCKD_TLS_KEY=user / "user.key")
