@@ -152,6 +152,7 @@ struct user *users_find(struct users *users, const char *token, gnutls_session_t
 	unsigned n = 0;
 	const gnutls_datum_t *chain = token || !session ? NULL : gnutls_certificate_get_peers(session, &n);
 	struct user_record *record;
+	struct user *user;
 
 	*ret = (struct sign_in){.is_final = token != NULL};
 	(void)pthread_mutex_lock(&users->mutex);
@@ -164,8 +165,7 @@ struct user *users_find(struct users *users, const char *token, gnutls_session_t
 		record = find_verified(users, verify(users, IDENTITY_TOKEN, &text, 1), ret);
 	else if (!record && token)
 		ret->refusal = "unknown bearer token";
-	if (record)
-		(void)user_ref(record->user);
+	user = record ? user_ref(record->user) : NULL;
 	(void)pthread_mutex_unlock(&users->mutex);
-	return record ? record->user : NULL;
+	return user;
 }
