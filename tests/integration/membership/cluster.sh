@@ -43,7 +43,7 @@ node_kill 4
 rm -rf "$folder/node4"
 node_start 4
 eventually candidates_are "4 5" || fail "candidates: $($lockctl cluster members)"
-is_silent() { $lockctl cluster members --json | jq -e '.members[] | select(.node == 4) | .contact_ms > 1000'; }
+is_silent() { $lockctl cluster members --json | jq -e '.members[] | select(.node == 4) | (.contact_ms // infinite) > 1000'; }
 eventually is_silent || fail "node 4 is heard: $($lockctl cluster members)"
 expect_exit 75 $lockctl cluster promote 4
 expect_text "$folder/err" \
