@@ -22,7 +22,7 @@ enum { TOKEN_EPOCH_US = 256 * 1000 * 1000 };
 static inline uint64_t token_floor_at(uint32_t epoch, int64_t clock_us) {
 	const int64_t quarter = INT64_C(1) << 38, since_us = clock_us - (int64_t)epoch * TOKEN_EPOCH_US;
 	const int64_t early = quarter + MIN(since_us, 0) * (TOKEN_STEP / 16);
-	const int64_t offset = MAX(3 * quarter + since_us * TOKEN_STEP, early);
+	const int64_t offset = MAX(3 * quarter + MIN(since_us, INT64_MAX / TOKEN_STEP - quarter) * TOKEN_STEP, early);
 
 	/* A clock that is decades ahead must leave tokens to issue. */
 	return MIN(((uint64_t)epoch << 40) + (uint64_t)MAX(offset, 0), ((uint64_t)STATE_EPOCH_MAX << 40) + 3 * quarter);
