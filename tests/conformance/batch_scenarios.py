@@ -75,8 +75,8 @@ def few_waiters_without_connections(run):
     for driver in drivers:
         eventually(lambda: run.cluster.waiters(f"{driver.name}/0") == 5, f"{driver.id} does not wait")
     time.sleep(2)
-    release(drivers)
     assert 'request="/v1/lease/acquire"' in (text := metrics()) and 'request="/v1/lease/batch"' not in text
+    release(drivers)  # Two releases can overlap, which starts a probe.
 
 
 @scenario("batches", WITH_BATCHES)
