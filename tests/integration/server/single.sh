@@ -13,8 +13,10 @@ holder=$!
 eventually $lockctl show keep || fail "the lock was not acquired"
 token=$($lockctl show keep --json | jq -r .token)
 expect_exit 75 $lockctl lock keep --try -- true
-# Its main thread, the library's two, and possibly one of a sanitizer.
-few_threads() { [ "$(grep -cx lockd-io <(cat /proc/$holder/task/*/comm))" = 1 ] && [ "$(ps -o nlwp= $holder)" -le 4 ]; }
+# Its main thread, the one that writes its messages, the library's two, and that of ThreadSanitizer.
+threads=4
+! grep -q libtsan /proc/$holder/maps || threads=5
+few_threads() { [ "$(grep -cx lockd-io <(cat /proc/$holder/task/*/comm))" = 1 ] && [ "$(ps -o nlwp= $holder)" -le $threads ]; }
 eventually few_threads || fail "lockctl has these threads: $(cat /proc/$holder/task/*/comm)"
 node_kill 1 TERM
 [ $? -eq 0 ] || fail "SIGTERM did not end the node with 0"
