@@ -396,7 +396,7 @@ static void test_hello__has_room_for_everything(void **state) {
 	(void)state;
 	memset(&own, 0xff, sizeof own);
 	own.protocol_min = own.protocol_max = UINT32_MAX;
-	own.blank = own.forgetful = own.copied = own.supersedes = own.revocations = true;
+	own.blank = own.forgetful = own.copied = own.supersedes = own.revocations = own.unheard = own.join_only = true;
 	own.n_replaces = LIMIT_PAST_STORES_MAX;
 	own.memory.n_further = LIMIT_GROUPS_MAX - 1;
 	memset(own.text, 'x', sizeof own.text);
