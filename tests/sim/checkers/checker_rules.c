@@ -56,7 +56,7 @@ static bool follows_leader(const struct sim *sim, const struct host *host) {
 
 static bool was_denied(struct sim *sim, const struct reader *reader) {
 	const char *principal = network_get(sim, reader->caller.connection)->principal;
-	char name[16];
+	char name[16] = {0};
 
 	(void)model_name_of(reader->lock, name, sizeof name);
 	for (uint64_t index = reader->caller.floor; index <= sim->model.applied; index++)

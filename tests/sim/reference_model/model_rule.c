@@ -276,7 +276,7 @@ bool model_was_limited(const struct sim *sim, sim_usec since) {
 void model_note_record(struct model *model, uint32_t lock, const struct model_grant *grant, bool ends) {
 	const struct model_rules *rules = model_rules(model);
 	const struct model_session *session = grant->session;
-	char name[64];
+	char name[64] = {0};
 
 	for (size_t i = 0; i < rules->n; i++) {
 		if (!(rules->rules[i].rights & STATE_LOGGED))
