@@ -230,7 +230,7 @@ static void test_request__beyond_the_limit_is_refused(void **test) {
 	char error[512];
 
 	(void)test;
-	assert_int_equal(lockd_set_async_timeout(client, LOCKD_FOREVER), LOCKD_OK); /* and so do the requests */
+	assert_int_equal(lockd_set_async_timeout(client, LOCKD_FOREVER), LOCKD_OK); /* all requests stay pending */
 	fake_stop(fake);
 	for (unsigned i = 0; i < LOCKD__REQUESTS_MAX; i++)
 		assert_int_equal(lockd_acquire_async(session, "a", NULL, LOCKD_TRY, fake_done, &results[i], NULL),
